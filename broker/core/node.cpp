@@ -330,12 +330,11 @@ std::expected<UsagePage, wire::Refused> Node::usage(const UsageQuery& query) con
   return parts_->writes.quotas().usage(query);
 }
 
-std::optional<GroupInfo> Node::group(std::string_view name) const {
-  return parts_->fetching.listings.group(name);
+std::optional<GroupInfo> Node::group(std::string_view name, GroupDetail detail) const {
+  return parts_->fetching.listings.group(name, detail);
 }
-void Node::groups(std::string_view from, std::size_t count_max,
-                  std::move_only_function<void(std::vector<GroupInfo>)> done, std::size_t looks_max) {
-  parts_->fetching.listings.groups(from, count_max, looks_max, std::move(done));
+void Node::groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done) {
+  parts_->fetching.listings.groups(std::move(query), std::move(done));
 }
 void Node::log_outline(raft::Index from, std::uint32_t limit,
                        std::move_only_function<void(std::expected<LogOutline, ReadError>)> done) {

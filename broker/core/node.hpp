@@ -215,11 +215,9 @@ class Node {
   /// Of the quota of a pattern.
   [[nodiscard]] std::expected<UsagePage, wire::Refused> usage(const UsageQuery& query) const;
   /// Does not fill in the lag.
-  [[nodiscard]] std::optional<GroupInfo> group(std::string_view name) const;
-  /// Lists up to `count_max` groups with their lags, in order of name, starting at `from`. The list ends early once
-  /// counting their events has examined `looks_max` topics and parts of rows.
-  void groups(std::string_view from, std::size_t count_max, std::move_only_function<void(std::vector<GroupInfo>)> done,
-              std::size_t looks_max = SIZE_MAX);
+  [[nodiscard]] std::optional<GroupInfo> group(std::string_view name, GroupDetail detail = GroupDetail::ranges) const;
+  /// Lists groups with their lags, in as many turns as it takes.
+  void groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done);
   /// Returns up to `limit` (<= 1000) entries, starting at `from`; if that is 0, the last `limit` entries.
   void log_outline(raft::Index from, std::uint32_t limit,
                    std::move_only_function<void(std::expected<LogOutline, ReadError>)> done);

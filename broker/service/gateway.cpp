@@ -301,16 +301,15 @@ void Gateway::coordinate(ConsumerCall call, asio::any_io_executor reply_on, Cons
   });
 }
 
-asio::awaitable<std::optional<GroupInfo>> Gateway::group(std::string name) {
-  return hop<std::optional<GroupInfo>>(core_, [&node = node_, name = std::move(name)] { return node.group(name); });
+asio::awaitable<std::optional<GroupInfo>> Gateway::group(std::string name, GroupDetail detail) {
+  return hop<std::optional<GroupInfo>>(
+      core_, [&node = node_, name = std::move(name), detail] { return node.group(name, detail); });
 }
 
-asio::awaitable<std::vector<GroupInfo>> Gateway::groups(std::string from, std::size_t count_max,
-                                                        std::size_t looks_max) {
-  return hop_and_wait<std::vector<GroupInfo>>(
-      core_, [&node = node_, from = std::move(from), count_max, looks_max](auto done) mutable {
-        node.groups(from, count_max, std::move(done), looks_max);
-      });
+asio::awaitable<std::vector<GroupInfo>> Gateway::groups(GroupQuery query) {
+  return hop_and_wait<std::vector<GroupInfo>>(core_, [&node = node_, query = std::move(query)](auto done) mutable {
+    node.groups(std::move(query), std::move(done));
+  });
 }
 
 asio::awaitable<std::expected<LogOutline, ReadError>> Gateway::log_outline(raft::Index from, std::uint32_t limit) {

@@ -94,10 +94,8 @@ class Gateway {
   boost::asio::awaitable<std::optional<TopicInfo>> topic(std::string name);
   boost::asio::awaitable<std::expected<UsagePage, wire::Refused>> usage(UsageQuery query);
   /// Does not fill in the lag.
-  boost::asio::awaitable<std::optional<GroupInfo>> group(std::string name);
-  /// Like Node::groups.
-  boost::asio::awaitable<std::vector<GroupInfo>> groups(std::string from, std::size_t count_max,
-                                                        std::size_t looks_max = SIZE_MAX);
+  boost::asio::awaitable<std::optional<GroupInfo>> group(std::string name, GroupDetail detail);
+  boost::asio::awaitable<std::vector<GroupInfo>> groups(GroupQuery query);
   /// Any number of them: the core is asked for some at a time. `applied` is the position at the first.
   boost::asio::awaitable<FoundPartitions> partitions(std::vector<std::string> names);
   /// Like Node::topic_names, for any number of them.

@@ -118,8 +118,11 @@ bool StandbyFeed::scan(const Pattern& pattern, Reading& reading) const {
   StandbyPage& page = reading.page;
   std::size_t bytes = 0;
   std::size_t looks = reading_.turns.looks();
-  const auto end = schedule.rows().upper_bound(page.position);
-  for (auto row = schedule.rows().upper_bound(page.next.scanned); row != end; ++row, --looks) {
+  const auto only = pattern.is_topic() ? state_.topics().find(pattern.text()) : std::nullopt;
+  const auto next = [&] {
+    return only ? schedule.next_of(*only, page.next.scanned) : schedule.rows().upper_bound(page.next.scanned);
+  };
+  for (auto row = next(); row != schedule.rows().end() && row->first <= page.position; row = next(), --looks) {
     if (looks == 0 || bytes >= kFeedPageBytes) { return false; }
     const auto& [position, event] = *row;
     page.next.scanned = position;

@@ -10,6 +10,12 @@
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// What it takes to describe a group without ranges, and to set up its searches.
+constexpr std::size_t kLooksPerGroup = 32;
+
+}  // namespace
 
 TopicPage Listings::topics(const TopicQuery& query) const {
   TopicPage page;
@@ -44,9 +50,9 @@ std::optional<TopicInfo> Listings::topic(std::string_view name) const {
   return info;
 }
 
-std::optional<GroupInfo> Listings::group(std::string_view name) const {
+std::optional<GroupInfo> Listings::group(std::string_view name, GroupDetail detail) const {
   const Group* known = state_.groups().find(name);
-  return known == nullptr ? std::nullopt : std::optional(describe(std::string(name), *known));
+  return known == nullptr ? std::nullopt : std::optional(describe(std::string(name), *known, detail));
 }
 
 /// Counts the events of a group after a position. Stays where it is, as the searches refer to the selector.
@@ -99,20 +105,33 @@ struct Listings::GroupListing {
   bool has_lag = false;
   std::vector<GroupInfo> groups;
   std::size_t measured = 0;
-  std::size_t looks_left = 0;
+  GroupQuery rest;  ///< `from` and `looks_max` follow the progress
   std::optional<Measuring> measuring;
   GroupsDone done;
 };
 
-void Listings::groups(std::string_view from, std::size_t count_max, std::size_t looks_max, GroupsDone done) {
+void Listings::groups(GroupQuery query, GroupsDone done) {
   auto listing = std::make_shared<GroupListing>();
-  listing->looks_left = looks_max;
+  listing->rest = std::move(query);
   listing->done = std::move(done);
-  const auto& all = state_.groups().all();
-  for (auto place = all.lower_bound(from); place != all.end() && listing->groups.size() < count_max; ++place) {
-    listing->groups.push_back(describe(place->first, place->second));
-  }
   go_on(std::move(listing));
+}
+
+bool Listings::list_next(GroupListing& listing, std::size_t& looks) const {
+  GroupQuery& rest = listing.rest;
+  const auto& all = state_.groups().all();
+  const auto next = all.lower_bound(rest.from);
+  if (next == all.end() || listing.groups.size() == rest.count_max) { return false; }
+  const auto& [name, group] = *next;
+  if (rest.last && name > *rest.last) { return false; }
+  rest.from = name + '\0';  // the smallest name behind it
+  if (rest.includes && !rest.includes(name)) {
+    --looks;
+    return true;
+  }
+  looks -= std::min(looks, kLooksPerGroup + group.ranges.held().size() + group.ranges.heads().size());
+  listing.groups.push_back(describe(name, group, GroupDetail::ranges));
+  return true;
 }
 
 void Listings::go_on(std::shared_ptr<GroupListing> listing) {
@@ -121,7 +140,12 @@ void Listings::go_on(std::shared_ptr<GroupListing> listing) {
 
 bool Listings::measure(const std::shared_ptr<GroupListing>& shared, std::size_t looks) {
   GroupListing& listing = *shared;
-  while (listing.measured < listing.groups.size()) {
+  while (true) {
+    if (listing.measured == listing.groups.size()) {
+      if (looks == 0) { return false; }
+      if (!list_next(listing, looks)) { break; }
+      continue;
+    }
     const GroupInfo& group = listing.groups[listing.measured];
     // If the shelf has grown, rows that were not counted yet may be gone.
     if (!listing.measuring || listing.measuring->shelf->last_position != state_.shelf()->last_position) {
@@ -129,8 +153,8 @@ bool Listings::measure(const std::shared_ptr<GroupListing>& shared, std::size_t 
     }
     const std::size_t before = looks;
     const bool is_measured = listing.measuring->go_on(looks);
-    listing.looks_left -= std::min(listing.looks_left, before - looks);
-    if (!is_measured && listing.looks_left > 0) { return false; }
+    listing.rest.looks_max -= std::min(listing.rest.looks_max, before - looks);
+    if (!is_measured && listing.rest.looks_max > 0) { return false; }
     if (is_measured && listing.measuring->packed_after < listing.measuring->after) {
       add_packed(shared);
       return true;
@@ -163,8 +187,8 @@ void Listings::add_packed(const std::shared_ptr<GroupListing>& listing) {
                });
 }
 
-GroupInfo Listings::describe(std::string name, const Group& group) const {
-  return broker::describe(std::move(name), group, log_time_.now(state_.time_ms(), clock_));
+GroupInfo Listings::describe(std::string name, const Group& group, GroupDetail detail) const {
+  return broker::describe(std::move(name), group, detail, log_time_.now(state_.time_ms(), clock_));
 }
 
 }  // namespace weir::broker

@@ -28,14 +28,16 @@ class Listings {
   // The same as in Node.
   [[nodiscard]] TopicPage topics(const TopicQuery& query) const;
   [[nodiscard]] std::optional<TopicInfo> topic(std::string_view name) const;
-  [[nodiscard]] std::optional<GroupInfo> group(std::string_view name) const;
+  [[nodiscard]] std::optional<GroupInfo> group(std::string_view name, GroupDetail detail) const;
   using GroupsDone = std::move_only_function<void(std::vector<GroupInfo>)>;
-  void groups(std::string_view from, std::size_t count_max, std::size_t looks_max, GroupsDone done);
+  void groups(GroupQuery query, GroupsDone done);
 
  private:
   struct Measuring;
   struct GroupListing;
-  [[nodiscard]] GroupInfo describe(std::string name, const Group& group) const;
+  [[nodiscard]] GroupInfo describe(std::string name, const Group& group, GroupDetail detail) const;
+  /// Looks at the next name, and adds that group if it is asked for. False: the list is complete.
+  bool list_next(GroupListing& listing, std::size_t& looks) const;
   /// One step of Turns.
   bool measure(const std::shared_ptr<GroupListing>& shared, std::size_t looks);
   void go_on(std::shared_ptr<GroupListing> listing);

@@ -31,9 +31,6 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// How many groups the core strand copies at a time. Each may have 512 leases.
-constexpr std::size_t kGroupsPerPage = 32;
-
 enum class Then : std::uint8_t { answer = 1, barrier = 2 };
 
 Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, std::uint32_t timeout_ms, Then then) {
@@ -63,7 +60,7 @@ asio::awaitable<std::expected<std::string, Failure>> topic_of(std::shared_ptr<Ne
   if (!put.from->topic.empty()) { co_return put.from->topic; }
   std::vector<std::string> patterns = put.change.patterns;
   if (patterns.empty()) {
-    const auto known = co_await thread->gateway().group(put.change.group);
+    const auto known = co_await thread->gateway().group(put.change.group, GroupDetail::settings);
     if (!known) { co_return std::unexpected(no_group(put.change.group)); }
     patterns = known->patterns;
   }
@@ -168,17 +165,12 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
   if (!timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await pass_barrier(thread, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
-  std::vector<GroupInfo> groups;
-  std::string from;
-  do {
-    auto page = co_await thread->gateway().groups(from, kGroupsPerPage);
-    // No name contains a zero byte, so this is the smallest possible next name.
-    from = page.size() < kGroupsPerPage ? std::string{} : page.back().name + '\0';
-    std::ranges::move(page, std::back_inserter(groups));
-  } while (!from.empty());
+  const GroupQuery visible{.includes = [caller = request->caller](std::string_view name) {
+    return allows(caller, wire::Verb::group, name);
+  }};
+  const auto groups = co_await thread->gateway().groups(visible);
   auto kafka_groups = co_await thread->gateway().kafka_groups(Lags::computed);
   const auto is_hidden = [&](const auto& group) { return !allows(request->caller, wire::Verb::group, group.name); };
-  std::erase_if(groups, is_hidden);
   std::erase_if(kafka_groups, is_hidden);
   const auto status = co_await thread->status();
   co_return json_response(groups_json(groups, kafka_groups, status->epoch));
@@ -190,8 +182,9 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (!timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await pass_barrier(thread, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto found = co_await thread->gateway().groups(group, 1);
-  if (found.empty() || found.front().name != group) {
+  const GroupQuery only{.from = group, .last = group};
+  const auto found = co_await thread->gateway().groups(only);
+  if (found.empty()) {
     const auto kafka = co_await thread->gateway().kafka_group(group, Lags::computed);
     co_return kafka ? json_response(kafka_group_json(*kafka) + '\n') : to_response(missing_group(group));
   }

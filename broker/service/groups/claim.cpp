@@ -48,11 +48,11 @@ struct Claim {
 
 /// Applies everything committed before it takes the group for missing or for another one.
 asio::awaitable<Decision> create_group(const Claim& claim) {
-  auto found = co_await claim.thread()->gateway().group(claim.group());
+  auto found = co_await claim.thread()->gateway().group(claim.group(), GroupDetail::settings);
   if (fits_claim(found, claim.asked.begin)) { co_return Decision{}; }
   Decision passed = co_await pass_barrier(claim.thread(), claim.asked.timeout_ms);
   if (!passed) { co_return passed; }
-  found = co_await claim.thread()->gateway().group(claim.group());
+  found = co_await claim.thread()->gateway().group(claim.group(), GroupDetail::settings);
   if (fits_claim(found, claim.asked.begin)) { co_return Decision{}; }
   const WriteOptions options{.timeout_ms = claim.asked.timeout_ms};
   const Written created =

@@ -105,7 +105,7 @@ boost::asio::awaitable<std::expected<Replayed, Failure>> replay_letters(std::sha
   Decision allowed = authorize(session->caller(), wire::Verb::group, asked.group);
   if (allowed) { allowed = co_await pass_barrier(thread, asked.timeout_ms); }
   if (!allowed) { co_return std::unexpected(std::move(allowed.error())); }
-  const auto group = co_await thread->gateway().group(asked.group);
+  const auto group = co_await thread->gateway().group(asked.group, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(asked.group)); }
   Replayed result{.dead_letter_topic = group->dead_letters.topic};
   if (result.dead_letter_topic.empty()) {

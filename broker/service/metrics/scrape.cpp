@@ -75,7 +75,8 @@ std::string kafka_group_metrics(const KafkaGroupCounters& all, std::span<const K
 boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetrics* metrics, Surroundings shell) {
   const NodeStatus status = co_await gateway->status();
   const Counters counters = co_await gateway->counters();
-  const auto groups = co_await gateway->groups(std::string(), kGroupsInMetrics, kLooksForMetrics);
+  const GroupQuery first_groups{.count_max = kGroupsInMetrics, .looks_max = kLooksForMetrics};
+  const auto groups = co_await gateway->groups(first_groups);
   const auto kafka_groups = co_await gateway->kafka_groups(Lags::computed, kGroupsInMetrics);
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }

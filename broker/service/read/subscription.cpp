@@ -127,7 +127,7 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
                                                                std::uint32_t timeout_ms, std::string epoch) {
   auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  const auto group = co_await thread->gateway().group(name);
+  const auto group = co_await thread->gateway().group(name, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(name)); }
   co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
 }

@@ -213,7 +213,7 @@ TEST_F(DeadLetters, AreNotReadByTheirOwnGroup) {
   pass_ms(300);
   ASSERT_EQ(letters(), 1U);
   std::vector<GroupInfo> groups;
-  alone.node->groups({}, 10, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
+  alone.node->groups({}, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
   ASSERT_THAT(groups, testing::SizeIs(1));
   EXPECT_EQ(groups[0].lag, 1U) << "the second event, not the letter";
   ASSERT_TRUE(groups[0].oldest_ms);
@@ -230,7 +230,8 @@ TEST_F(DeadLetters, TheListOfGroupsEndsWhereItWouldCostTooMuch) {
   alone.adapt = [](NodeConfig& config) { config.looks_per_turn = 1; };
   start();
   std::vector<GroupInfo> groups{GroupInfo{}};
-  alone.node->groups({}, 10, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); }, 1);
+  alone.node->groups({.looks_max = 1}, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
+  alone.take_turns();
   EXPECT_THAT(groups, IsEmpty());
 }
 

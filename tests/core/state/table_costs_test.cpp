@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/transactions/staging.hpp"
 #include "tests/support/core/instructions.hpp"
@@ -78,7 +80,13 @@ std::vector<TableUse> uses_of_topics() {
        .prepare = [](PackedNode& on) { on.publish({.events = {{.closes = true}}}); }},
       {.tables = {"schedule"},
        .add = [](PackedNode& on,
-                 const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); }},
+                 const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); },
+       .list =
+           [](Node& node) {
+             node.read_for_standby(Pattern::parse("one").value(), std::nullopt,
+                                   [](const auto& page) { EXPECT_EQ(page.value().waiting.size(), 1U); });
+           },
+       .prepare = [](PackedNode& on) { publish_one(on, in_envelope({.topic = "one"}, "+900000")); }},
       {.tables = {"key_timers"},
        .add =
            [](PackedNode& on, const std::string& row) {
@@ -110,7 +118,8 @@ std::vector<TableUse> uses_of_clients() {
            },
        .list =
            [](Node& node) {
-             node.groups({}, kListedRows, [](const auto& page) { EXPECT_EQ(page.size(), kListedRows); });
+             node.groups({.count_max = kListedRows}, [](const auto& page) { EXPECT_EQ(page.size(), kListedRows); });
+             node.groups({.from = "missing", .last = "missing"}, [](const auto& page) { EXPECT_TRUE(page.empty()); });
            }},
       {.tables = {"tokens"},
        .add = [](PackedNode& on, const std::string& row) { accepted(on, new_reader(row)); },
@@ -214,6 +223,93 @@ TEST(TableCosts, DoNotGrowWithTheTable) {
     EXPECT_LE(later, at_most(change));
     EXPECT_LE(table.list(), at_most(list));
   }
+}
+
+/// An admin is removed only if another one stays, and a full table looks for expired tokens.
+TEST(TableCosts, OfTokensThatDependOnOthersDoNotGrowEither) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  Tokens tokens;
+  for (const char* name : {"z1", "z2"}) { tokens.change(new_admin(name), 1); }
+  for (std::size_t i = 2; i < wire::kTokensMax; ++i) { tokens.change(new_reader("r" + std::to_string(i)), 1); }
+  const auto cost_of = [&tokens](const wire::TokenChange& change, std::string_view expected) {
+    wire::Outcome outcome;
+    const std::uint64_t cost =
+        instructions_of([&] { outcome = change_making_room(tokens, change, 2, wire::kLevelKnown); });
+    EXPECT_EQ(text_of(outcome), expected);
+    return cost;
+  };
+  EXPECT_LT(cost_of(new_reader("more"), "quota(0)"), 4 * wire::kTokensMax);
+  EXPECT_LT(cost_of({.name = "z1", .action = wire::TokenAction::remove}, "removed"), 4 * wire::kTokensMax);
+}
+
+TEST(TableCosts, OfAGroupsDescriptionDoNotGrowWithTheQueueOfALane) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  Group group;
+  group.order = {.by = wire::OrderBy::key, .lanes = 1};
+  group.follow_settings();
+  const auto cost_at = [&group](std::uint64_t ranges, GroupDetail detail) {
+    for (std::uint64_t at = group.ranges.size(); at < ranges; ++at) {
+      const auto state = at == 0 ? GroupRange::State::failed : GroupRange::State::queued;
+      group.ranges.put({.count = 2, .from = Position{2 * at}, .to = Position{2 * (at + 1)}, .state = state});
+    }
+    GroupInfo info;
+    const std::uint64_t cost = instructions_of([&] { info = describe("g", group, detail, 1); });
+    EXPECT_EQ(info.blocked, detail == GroupDetail::ranges ? 2 * (ranges - 1) : 0);
+    return cost;
+  };
+  const std::uint64_t small = cost_at(10, GroupDetail::ranges);
+  EXPECT_LE(cost_at(1'000, GroupDetail::ranges), small + 1'000);
+  EXPECT_LT(cost_at(1'000, GroupDetail::settings), small);
+}
+
+TEST(TableCosts, TheDelayedEventsOfOneTopicAreFoundInOrderWhileOthersComeAndGo) {
+  Schedule schedule;
+  for (const std::uint64_t at : {1U, 2U, 3U, 4U, 5U, 7U, 6U, 8U, 12U, 10U}) {
+    ScheduledEvent event;
+    event.number = Position{at};
+    event.topic = static_cast<std::uint32_t>(at % 2);
+    schedule.add(Position{at}, event);
+  }
+  const auto even = [&schedule] {
+    std::string text;
+    for (auto row = schedule.next_of(TopicId{0}, {}); row != schedule.rows().end();
+         row = schedule.next_of(TopicId{0}, row->first)) {
+      text += " " + std::to_string(row->first.value);
+    }
+    return text;
+  };
+  EXPECT_EQ(even(), " 2 4 6 8 10 12");
+  for (const std::uint64_t at : {2U, 3U, 8U}) { schedule.take(Position{at}); }
+  EXPECT_EQ(even(), " 4 6 10 12");
+  for (const std::uint64_t at : {12U, 4U}) { schedule.take(Position{at}); }
+  EXPECT_EQ(even(), " 6 10");
+}
+
+TEST(TableCosts, OfCountersDoNotGrowWithTheBrokersOwnTopics) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  Topics topics;
+  topics.find_or_create("t", raft::Index{1});
+  for (int i = 0; i < 1'000; ++i) { topics.find_or_create(replay_topic(std::to_string(i)), raft::Index{1}); }
+  std::size_t count = 0;
+  EXPECT_LT(instructions_of([&] { count = topics.live_count(); }), 1'000U);
+  EXPECT_EQ(count, 1U);
+}
+
+TEST(TableCosts, OfAListOfGroupsAreSpreadOverTurnsAndLeaveOutHiddenOnes) {
+  PackedNode on;
+  on.publish({.events = {{}}});
+  for (int i = 0; i < 300; ++i) {
+    accepted(on, wire::GroupChange{.group = "g" + std::to_string(i), .patterns = {"t"}});
+  }
+  std::vector<GroupInfo> found;
+  const auto keep = [&found](std::vector<GroupInfo> groups) { found = std::move(groups); };
+  on.node->groups({}, keep);
+  EXPECT_TRUE(found.empty());
+  on.settle();
+  EXPECT_EQ(found.size(), 300U);
+  on.node->groups({.includes = [](std::string_view name) { return name == "g99"; }}, keep);
+  ASSERT_EQ(found.size(), 1U) << "in one turn";
+  EXPECT_EQ(found.front().name, "g99");
 }
 
 /// Only the leader's own entries change the table of packs, so it is measured without a node.

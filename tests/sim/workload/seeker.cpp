@@ -241,7 +241,7 @@ void Seeker::check_group_start(std::uint64_t time_ms, Position committed) {
 void Seeker::ask_lags(SimNode& node) {
   const auto failures = bucket_failures_of(node);
   node.node().groups(
-      {}, 2, [this, &node, failures, begun_at = applied_at(node)](std::vector<broker::GroupInfo> groups) {
+      {.count_max = 2}, [this, &node, failures, begun_at = applied_at(node)](std::vector<broker::GroupInfo> groups) {
         if (world_.with_damaged_pack == &node || !failures || bucket_failures_of(node) != failures) { return; }
         for (broker::GroupInfo& group : groups) {
           world_.history.coverage.packed_lags += group.committed < node.node().state().shelf()->last_position ? 1 : 0;

@@ -124,6 +124,10 @@ void PackedNode::restart() {
   if (adapt_) { adapt_(config); }
   NodeEvents events;
   events.notice = [this](const std::string& text) { notices.push_back(text); };
+  // Tables are handed out only if somebody takes them.
+  events.tokens = [](const auto& /*table*/) {};
+  events.revoked = [](const auto& /*table*/) {};
+  events.senders = [](const auto& /*table*/) {};
   events.unsettled = [this] { wants_turn_ = true; };
   node = std::make_unique<Node>(std::move(config), store_->identity(), store_->recovered(), *disk_, network_, clock,
                                 nullptr, std::move(events));
@@ -210,7 +214,7 @@ std::vector<std::string> PackedNode::read(const std::vector<std::string>& patter
 
 std::vector<GroupInfo> PackedNode::groups() {
   std::vector<GroupInfo> all;
-  node->groups({}, SIZE_MAX, [&all](std::vector<GroupInfo> found) { all = std::move(found); });
+  node->groups({}, [&all](std::vector<GroupInfo> found) { all = std::move(found); });
   settle();
   return all;
 }

@@ -13,12 +13,7 @@ namespace {
 constexpr std::size_t kOldestWaitingMax = 10;
 
 [[nodiscard]] std::uint64_t queued_behind(const Group& group, const GroupRange& head) {
-  std::uint64_t events = 0;
-  for (const GroupRange* range = group.ranges.next(head.lane, head.to); range != nullptr;
-       range = group.ranges.next(head.lane, range->to)) {
-    events += range->was_given_back() ? 0 : range->events();
-  }
-  return events;
+  return group.ranges.other_events(head.lane) - (head.was_given_back() ? 0 : head.events());
 }
 
 void add_leases(GroupInfo& info, const Group& group, std::uint64_t now_ms) {
@@ -61,7 +56,7 @@ void add_waiting(GroupInfo& info, const Group& group, const GroupRange& range, s
 
 }  // namespace
 
-GroupInfo describe(std::string name, const Group& group, std::uint64_t now_ms) {
+GroupInfo describe(std::string name, const Group& group, GroupDetail detail, std::uint64_t now_ms) {
   GroupInfo info{.name = std::move(name),
                  .patterns = group.patterns,
                  .committed = group.committed(),
@@ -71,10 +66,11 @@ GroupInfo describe(std::string name, const Group& group, std::uint64_t now_ms) {
                  .leases = {},
                  .dead_letters = group.dead_letters,
                  .order = group.order,
-                 .last_commit_ms = group.last_commit_ms,
-                 .dead = group.ranges.dying().size(),
-                 .waiting = group.ranges.given_back_events(),
-                 .unfinished = group.ranges.events()};
+                 .last_commit_ms = group.last_commit_ms};
+  if (detail == GroupDetail::settings) { return info; }
+  info.dead = group.ranges.dying().size();
+  info.waiting = group.ranges.given_back_events();
+  info.unfinished = group.ranges.events();
   add_leases(info, group, now_ms);
   info.waiting -= std::min(info.waiting, info.dead);
   if (group.is_ordered()) {

@@ -1,9 +1,12 @@
 // A consumer group as one node sees it. Values only: no thread rule.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
@@ -61,8 +64,23 @@ struct GroupInfo {
   std::optional<std::uint64_t> oldest_ms = {};
 };
 
+enum class GroupDetail : std::uint8_t {
+  settings = 1,  ///< and the cursor; takes constant time
+  ranges = 2,    ///< also its leases, and what waits or is dead
+};
+
+/// Which groups a listing measures, in order of name.
+struct GroupQuery {
+  std::string from = {};
+  std::optional<std::string> last = {};
+  std::size_t count_max = SIZE_MAX;
+  /// The list ends early once counting events has examined so many topics and parts of rows.
+  std::size_t looks_max = SIZE_MAX;
+  std::function<bool(std::string_view name)> includes = nullptr;  ///< runs on the core strand; null = all
+};
+
 /// All that needs no count of events in the log.
-[[nodiscard]] GroupInfo describe(std::string name, const Group& group, std::uint64_t now_ms);
+[[nodiscard]] GroupInfo describe(std::string name, const Group& group, GroupDetail detail, std::uint64_t now_ms);
 
 /// The topics that a group reads (group_selector).
 [[nodiscard]] Selector selector_of(const GroupInfo& group);

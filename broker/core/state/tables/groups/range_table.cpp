@@ -92,6 +92,11 @@ const GroupRange* RangeTable::claimed(std::uint64_t claim_id, std::uint64_t now_
   return nullptr;
 }
 
+std::uint64_t RangeTable::other_events(std::uint32_t lane) const {
+  const auto found = other_events_.find(lane);
+  return found == other_events_.end() ? 0 : found->second;
+}
+
 void RangeTable::put(GroupRange range) {
   const auto row = std::make_shared<const GroupRange>(std::move(range));
   replace(row->lane, row->to, row);
@@ -127,15 +132,19 @@ void RangeTable::count(const GroupRange& range, Change change) {
   ImageWriter row;
   range.save(row);
   const std::uint64_t given_back = range.was_given_back() ? range.events() : 0;
+  std::uint64_t& others = other_events_[range.lane];
   if (change == Change::in) {
     totals_.add(row.content());
     events_ += range.events();
     given_back_events_ += given_back;
+    others += range.events() - given_back;
   } else {
     totals_.take_out(row.content());
     events_ -= range.events();
     given_back_events_ -= given_back;
+    others -= range.events() - given_back;
   }
+  if (others == 0) { other_events_.erase(range.lane); }
   const bool is_leased = range.state == GroupRange::State::held;
   if (range.lease != 0) { note(is_leased ? held_ : given_back_, range.lease, range, change); }
   if (range.claim_id != 0) { note(claimed_, range.claim_id, range, change); }

@@ -99,6 +99,8 @@ class RangeTable {
   /// The sums of GroupRange::events().
   [[nodiscard]] std::uint64_t events() const { return events_; }
   [[nodiscard]] std::uint64_t given_back_events() const { return given_back_events_; }
+  /// Those of a lane that were not given back.
+  [[nodiscard]] std::uint64_t other_events(std::uint32_t lane) const;
   [[nodiscard]] const RowTotals& totals() const { return totals_; }
 
   /// Adds the range, or replaces the one of the same lane and end.
@@ -129,6 +131,7 @@ class RangeTable {
   Index claimed_;     ///< by claim id
   std::uint64_t events_ = 0;
   std::uint64_t given_back_events_ = 0;
+  std::map<std::uint32_t, std::uint64_t> other_events_;  ///< by lane; none is 0
   RowTotals totals_;
 };
 

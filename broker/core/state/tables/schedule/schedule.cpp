@@ -75,6 +75,12 @@ const Schedule::Row* Schedule::find(wire::Hash128 key) const {
   return is_cancelled(*place->second) ? nullptr : place->second;
 }
 
+Schedule::Rows::const_iterator Schedule::next_of(TopicId topic, Position after) const {
+  const auto share = shares_.find(static_cast<std::uint32_t>(topic.value));
+  const auto next = share == shares_.end() ? std::nullopt : share->second.positions.first_after(after);
+  return next ? rows_.find(*next) : rows_.end();
+}
+
 std::size_t Schedule::count_of(TopicId topic) const {
   const auto share = shares_.find(static_cast<std::uint32_t>(topic.value));
   return share == shares_.end() ? 0 : share->second.rows - share->second.cancelled;
@@ -107,6 +113,7 @@ void Schedule::add(Position position, ScheduledEvent event) {
   if (added.key != wire::Hash128{}) { keys_.emplace(std::pair(added.key, added.number), &row); }
   Share& share = shares_[added.topic];
   ++share.rows;
+  share.positions.insert(position);
   share.payload += position > share.cancelled_to ? added.payload_bytes : 0;
   bytes_.memory += bytes_of(added).memory;
   bytes_.payload += added.payload_bytes;
@@ -139,6 +146,7 @@ ScheduledEvent Schedule::take_to_move(Position position) {
   } else {
     share.payload -= event.payload_bytes;
   }
+  share.positions.erase(position);
   if (--share.rows == 0) { shares_.erase(event.topic); }
   if (!event.name.empty()) { ids_.erase({xxh3(event.name, event.topic), position}); }
   keys_.erase({event.key, event.number});

@@ -14,6 +14,7 @@
 #include "broker/core/state/saving/row_totals.hpp"
 #include "broker/core/state/saving/table_saving.hpp"
 #include "broker/core/state/tables/ids/forever_ids.hpp"
+#include "broker/core/state/tables/schedule/position_list.hpp"
 #include "raft/types.hpp"
 #include "wire/outcome.hpp"
 
@@ -86,6 +87,8 @@ class Schedule {
   [[nodiscard]] const Row* find(TopicId topic, const EventId& id) const;
   /// The one that was scheduled last with this key.
   [[nodiscard]] const Row* find(wire::Hash128 key) const;
+  /// The first row of a topic after this position, or the end of rows(). Looks at no other topic's.
+  [[nodiscard]] Rows::const_iterator next_of(TopicId topic, Position after) const;
   /// How many events of a topic wait, and the size of their payloads.
   [[nodiscard]] std::size_t count_of(TopicId topic) const;
   [[nodiscard]] std::uint64_t payload_of(TopicId topic) const;
@@ -130,6 +133,7 @@ class Schedule {
     std::size_t cancelled = 0;  ///< those up to `cancelled_to`
     Position cancelled_to;
     std::uint64_t payload = 0;  ///< of the others
+    PositionList positions;
   };
 
   [[nodiscard]] static ScheduleBytes bytes_of(const ScheduledEvent& event);

@@ -64,10 +64,7 @@ std::optional<TopicId> Topics::find_live(std::string_view name) const {
 }
 
 std::size_t Topics::live_count() const {
-  const auto is_live = [this](const auto& named) { return !rows_[named.second].removed; };
-  const auto internal =
-      std::count_if(by_name().lower_bound(std::string_view("$")), by_name().lower_bound(kBehindInternal), is_live);
-  return size() - counts_.removed - counts_.later_partition - static_cast<std::size_t>(internal);
+  return size() - counts_.removed - counts_.later_partition - counts_.internal;
 }
 
 /// The first bits are 01, so it is not 0, and its base64 does not begin with `-`, which Kafka's tools take for a flag.
@@ -384,6 +381,7 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   counts_.compacted += topic.settings.compact == true ? more : 0;
   counts_.partitioned += topic.partitions > 1 ? more : 0;
   counts_.later_partition += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
+  counts_.internal += !topic.removed && is_internal(topic.name) ? more : 0;
   has_holes_ = has_holes_ || topic.has_holes;
   std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
                                        (unsigned{compact_number(topic.settings.compact)} << 8U) |

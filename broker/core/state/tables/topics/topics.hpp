@@ -248,6 +248,7 @@ class Topics {
     std::size_t compacted = 0;
     std::size_t partitioned = 0;
     std::size_t later_partition = 0;  ///< without those that were removed
+    std::size_t internal = 0;         ///< likewise
   };
   /// The latest of each kind.
   struct Losses {
