@@ -189,6 +189,7 @@ void App::open_peer_port() {
     });
   }
   config.proof_rule = config_.proof_rule;
+  config.limit_log = node_log_.limits();
   config.listen = config_.raft;
   config.seed = storage::random_id();
   // Raft messages in flight to a follower, and forwarded requests that wait for its answer.
@@ -293,6 +294,7 @@ void App::open_client_ports(std::shared_ptr<Certificates> certificates,
                        .admin = config_.admin,
                        .jwt = config_.tokens.jwt,
                        .log = &log_,
+                       .limit_log = node_log_.limits(),
                        .certificates = std::move(certificates),
                        .member_credential = member_credential_,
                        .data = config_.data,

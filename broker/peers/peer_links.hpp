@@ -19,6 +19,7 @@
 
 #include "broker/core/ports/ports.hpp"
 #include "broker/runtime/endpoint.hpp"
+#include "broker/runtime/limit_log.hpp"
 #include "broker/runtime/log.hpp"
 #include "broker/runtime/turn_end.hpp"
 #include "tls/member_proof.hpp"
@@ -77,6 +78,7 @@ struct PeerLinksConfig {
   ProofRule proof_rule = ProofRule::require;
   /// How long a connection stays plain before its member is asked again for a proof. Doubles each time, up to an hour.
   std::chrono::milliseconds plain_time{60'000};
+  std::shared_ptr<LimitLog> limit_log = std::make_shared<LimitLog>(nullptr);  ///< shared with the client ports
 };
 
 class PeerLinks final : public PeerNetwork {

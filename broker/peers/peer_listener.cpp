@@ -26,7 +26,6 @@ constexpr std::size_t kBatchMessagesMax = 512;
 constexpr std::size_t kInboundBytesMax = 2 * wire::kFrameBytesMax;
 /// How long to wait if no file descriptor is free (FAULTS 55).
 constexpr std::chrono::milliseconds kAcceptPause{100};
-constexpr std::chrono::seconds kRefusalLinePause{1};
 /// The first byte of TLS. No frame begins with it: that is the low byte of its length, which is a multiple of 8.
 constexpr std::uint8_t kTlsHandshake = 0x16;
 /// Simultaneous connections under one member's name: the member, its wiped folder, and strangers who know the name.
@@ -95,6 +94,7 @@ asio::awaitable<void> PeerListener::accept(std::shared_ptr<PeerListener> self) {
     auto [code, socket] = co_await self->acceptor_.async_accept(from, kAwait);
     if (self->port_->stopping) { break; }
     if (code) {
+      if (code == asio::error::no_descriptors) { self->port_->config.limit_log->report(Limit::open_files, {}); }
       self->port_->log.warn("cannot accept a member's connection", {{"why", code.message()}});
       self->pause_.expires_after(kAcceptPause);
       co_await self->pause_.async_wait(kAwait);
@@ -113,7 +113,7 @@ asio::awaitable<void> PeerListener::accept(std::shared_ptr<PeerListener> self) {
 void PeerListener::turn_one_away() {
   const auto elsewhere = std::ranges::find(strangers_, false, &Stranger::is_expected);
   const auto one = elsewhere == strangers_.end() ? strangers_.begin() : elsewhere;
-  one->socket->close("too many connections wait for their handshake");
+  one->socket->close("too many connections wait for their handshake", Limit::peer_handshakes);
   strangers_.erase(one);
 }
 
@@ -123,7 +123,7 @@ asio::awaitable<void> PeerListener::serve(std::shared_ptr<PeerListener> self, st
   const auto peer = co_await handshake(self, socket);
   std::erase_if(self->strangers_, [&socket](const Stranger& stranger) { return stranger.socket == socket; });
   if (!peer) {
-    if (!self->port_->stopping && !peer.error().text.empty()) { self->log_refused(address, peer.error().text); }
+    if (!self->port_->stopping && !peer.error().text.empty()) { self->log_refused(address, peer.error()); }
     socket->close(peer.error().text);
     co_return;
   }
@@ -132,7 +132,9 @@ asio::awaitable<void> PeerListener::serve(std::shared_ptr<PeerListener> self, st
   const Channel channel = socket->channel();
   const bool is_admitted = self->admit(*peer, socket);
   if (!is_admitted) {
-    self->log_refused(address, "'" + peer->node + "' is already connected, with several data folders");
+    self->log_refused(address,
+                      {PeerFault::Kind::bad, "'" + peer->node + "' is already connected, with several data folders",
+                       Limit::peer_copies});
     socket->close("too many connections under one name");
     asio::post(self->port_->core, [port = self->port_, id, channel] { port->lose_caller(id, channel); });
     co_return;
@@ -148,12 +150,7 @@ asio::awaitable<void> PeerListener::serve(std::shared_ptr<PeerListener> self, st
     });
   });
   const PeerFault end = co_await receive(self, socket, *peer);
-  if (end.kind == PeerFault::Kind::bad) {
-    self->port_->log.warn("peer sent what no member sends; connection closed",
-                          {{"peer", peer->node}, {"address", address}, {"why", end.text}});
-  } else {
-    self->port_->log.debug("connection from peer ended", {{"peer", peer->node}, {"why", end.text}});
-  }
+  self->log_end(address, peer->node, end);
   socket->close(end.text);
   asio::post(self->port_->core, [port = self->port_, id, channel] { port->lose_caller(id, channel); });
   const auto current = self->members_.find({id, peer->incarnation});
@@ -173,8 +170,8 @@ asio::awaitable<std::expected<tls::SharedProof, PeerFault>> PeerListener::prove(
   boost::system::error_code gone;
   const asio::ip::address from = socket->socket().remote_endpoint(gone).address();
   if (!self->port_->handshakes.begin(from, std::chrono::steady_clock::now())) {
-    co_return std::unexpected(
-        PeerFault{PeerFault::Kind::bad, "too many have just failed to prove that they are members"});
+    co_return std::unexpected(PeerFault{
+        PeerFault::Kind::bad, "too many have just failed to prove that they are members", Limit::peer_authentication});
   }
   proof->encrypt_as_callee(socket->stream(), self->port_->config.name);
   const auto shaken = co_await PeerSocket::shake_hands(socket, proof);
@@ -269,16 +266,24 @@ bool PeerListener::admit(const wire::Hello& peer, const std::shared_ptr<PeerSock
   return true;
 }
 
-void PeerListener::log_refused(const std::string& address, const std::string& why) {
-  const auto now = std::chrono::steady_clock::now();
-  if (now < next_refusal_line_) {
-    ++unlogged_refusals_;
-    return;
+void PeerListener::log_refused(const std::string& address, const PeerFault& fault) {
+  if (fault.limit) { port_->config.limit_log->report(*fault.limit, {.from = address, .detail = fault.text}); }
+  if (const auto unlogged = refusal_lines_.admit()) {
+    port_->log.warn("connection to the peer port refused",
+                    {{"address", address}, {"why", fault.text}, {"unlogged_before", *unlogged}});
   }
-  next_refusal_line_ = now + kRefusalLinePause;
-  const std::uint64_t unlogged = std::exchange(unlogged_refusals_, 0);
-  port_->log.warn("connection to the peer port refused",
-                  {{"address", address}, {"why", why}, {"unlogged_before", unlogged}});
+}
+
+void PeerListener::log_end(const std::string& address, const std::string& peer, const PeerFault& fault) {
+  if (fault.limit) {
+    port_->config.limit_log->report(*fault.limit, {.from = address, .by = peer, .detail = fault.text});
+  }
+  if (fault.kind != PeerFault::Kind::bad) {
+    port_->log.debug("connection from peer ended", {{"peer", peer}, {"why", fault.text}});
+  } else if (violation_lines_.admit()) {
+    port_->log.warn("peer sent what no member sends; connection closed",
+                    {{"peer", peer}, {"address", address}, {"why", fault.text}});
+  }
 }
 
 }  // namespace weir::broker

@@ -16,6 +16,7 @@
 
 #include "broker/peers/peer_port.hpp"
 #include "broker/peers/peer_socket.hpp"
+#include "broker/runtime/log_rate.hpp"
 
 namespace weir::broker {
 
@@ -59,7 +60,8 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   /// noticed. Another incarnation under the same name (a wiped folder, a stranger) must not displace the member.
   [[nodiscard]] bool admit(const wire::Hello& peer, const std::shared_ptr<PeerSocket>& socket);
   void hand_over(raft::NodeId peer, PeerLife life, std::vector<wire::PeerMessage> messages);
-  void log_refused(const std::string& address, const std::string& why);
+  void log_refused(const std::string& address, const PeerFault& fault);
+  void log_end(const std::string& address, const std::string& peer, const PeerFault& fault);
 
   const std::shared_ptr<PeerPort> port_;
   boost::asio::ip::tcp::acceptor acceptor_;
@@ -69,8 +71,8 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   std::map<Caller, std::shared_ptr<PeerSocket>> members_;  ///< at most kIncarnationsMax for each name
 
   // A stranger that connects a thousand times a second causes one log line a second.
-  std::chrono::steady_clock::time_point next_refusal_line_;
-  std::uint64_t unlogged_refusals_ = 0;
+  LogRate refusal_lines_{1, std::chrono::seconds(1)};
+  LogRate violation_lines_;
 };
 
 }  // namespace weir::broker

@@ -59,7 +59,7 @@ void PeerSocket::close_after(std::chrono::milliseconds time) {
     const auto self = weak.lock();
     // If the deadline was moved after the timer had fired, it lies in the future again.
     if (!self || code || self->deadline_.expiry() > asio::steady_timer::clock_type::now()) { return; }
-    self->close("no answer within " + std::to_string(time.count()) + " ms");
+    self->close("no answer within " + std::to_string(time.count()) + " ms", Limit::peer_handshake_timeout);
   });
 }
 
@@ -67,8 +67,11 @@ void PeerSocket::lift_deadline() {
   deadline_.expires_at(asio::steady_timer::time_point::max());
 }
 
-void PeerSocket::close(std::string why) {
-  if (closed_why_.empty()) { closed_why_ = std::move(why); }
+void PeerSocket::close(std::string why, std::optional<Limit> limit) {
+  if (closed_why_.empty()) {
+    closed_why_ = std::move(why);
+    closed_at_ = limit;
+  }
   boost::system::error_code ignored;
   deadline_.cancel();
   // If close fails, nothing is left to do: the descriptor is released either way.
@@ -76,7 +79,8 @@ void PeerSocket::close(std::string why) {
 }
 
 PeerFault PeerSocket::gone(const boost::system::error_code& code) const {
-  if (!closed_why_.empty()) { return {PeerFault::Kind::gone, closed_why_}; }
+  if (!closed_why_.empty()) { return {PeerFault::Kind::gone, closed_why_, closed_at_}; }
+  if (code == asio::error::timed_out) { return {PeerFault::Kind::gone, code.message(), Limit::peer_silence}; }
   // Members hang up without TLS's goodbye. Frames say themselves whether they are whole.
   const bool has_ended = code == asio::error::eof || code == tls::truncated();
   return {PeerFault::Kind::gone, has_ended ? "closed by the peer" : code.message()};
@@ -128,7 +132,11 @@ asio::awaitable<std::expected<wire::PeerMessage, PeerFault>> PeerSocket::read(st
     if (!filled) { co_return std::unexpected(filled.error()); }
   }
   const auto header = wire::decode_header(self->staged().substr(0, wire::kFrameHeaderBytes), length_max);
-  if (!header) { co_return std::unexpected(PeerFault{PeerFault::Kind::bad, header.error().text}); }
+  if (!header) {
+    PeerFault fault{PeerFault::Kind::bad, header.error().text};
+    if (header.error().code == wire::Errc::too_large) { fault.limit = Limit::peer_frame; }
+    co_return std::unexpected(std::move(fault));
+  }
   self->begin_ += wire::kFrameHeaderBytes;
 
   const FrameBuffer buffer(header->length);

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/runtime/limit_log.hpp"
 #include "tls/member_proof.hpp"
 #include "tls/stream.hpp"
 #include "wire/peer_message.hpp"
@@ -31,6 +32,7 @@ struct PeerFault {
   };
   Kind kind = Kind::gone;
   std::string text;
+  std::optional<Limit> limit = std::nullopt;  ///< that has caused it
 };
 
 /// Whether both ends of a connection have proved that they are members, which also encrypts it.
@@ -49,7 +51,7 @@ class PeerSocket : public std::enable_shared_from_this<PeerSocket> {
   void close_after(std::chrono::milliseconds time);
   void lift_deadline();
   /// Can be called again. `why` becomes the error of read and write; only the first call's reason counts.
-  void close(std::string why);
+  void close(std::string why, std::optional<Limit> limit = std::nullopt);
   [[nodiscard]] const std::string& closed_why() const { return closed_why_; }
   /// Says why a read or write ended with `code`.
   [[nodiscard]] PeerFault gone(const boost::system::error_code& code) const;
@@ -77,6 +79,7 @@ class PeerSocket : public std::enable_shared_from_this<PeerSocket> {
   tls::Stream stream_;
   boost::asio::steady_timer deadline_;
   std::string closed_why_;
+  std::optional<Limit> closed_at_;
   std::function<void(wire::FrameType)> progress_;
 
   // Data that has arrived and is not consumed yet: staging_[begin_, end_). Small frames are read many at a time; of a

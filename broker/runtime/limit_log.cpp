@@ -7,13 +7,31 @@ namespace {
 
 constexpr auto kLimitRows = std::to_array<LimitRow>({
     // --- all ports for clients
-    {Limit::connections, "connections", "limits.connections", "raise it, or add nodes"},
+    {Limit::connections, "connections", "limits.connections",
+     "raise it, or find who has them with GET /v1/connections"},
+    {Limit::connection_share, "connection_share", "limits.connections", "raise it, or make this client open fewer"},
+    {Limit::open_files, "open_files", "ulimit -n", "raise it"},
     {Limit::header_timeout, "header_timeout", "limits.header_timeout_ms", "check the client and its network"},
     {Limit::body_timeout, "body_timeout", "limits.body_timeout_ms", "send smaller requests, or raise it"},
     {Limit::idle_timeout, "idle_timeout", "limits.idle_timeout_ms", "none is needed", LogLevel::debug},
     {Limit::stalled_write, "stalled_write", "limits.stalled_write_ms", "find out why the client has stopped reading"},
     {Limit::buffer_memory, "buffer_memory", "limits.bodies_bytes", "raise it, or send fewer large requests at once"},
     // --- HTTP and WebSocket
+    {Limit::request_head, "request_head", "limits.header_bytes, limits.headers, limits.request_line_bytes",
+     "raise it, or send shorter headers"},
+    {Limit::request_size, "request_size", "limits.event_bytes, limits.batch_bytes, limits.batch_events",
+     "send smaller events or batches"},
+    {Limit::request_field, "request_field", "that of the field", "correct the client"},
+    {Limit::pipelined_bytes, "pipelined_bytes", "64 KiB", "send nothing on a connection that waits for events"},
+    {Limit::sign_in, "sign_in", "5 s, 4 KiB", "send the token first", LogLevel::info},
+    {Limit::ping_timeout, "ping_timeout", "limits.ping_timeout_ms", "check the client and its network", LogLevel::info},
+    {Limit::close_timeout, "close_timeout", "limits.handshake_timeout_ms", "none is needed", LogLevel::debug},
+    {Limit::subscriptions, "subscriptions", "limits.subscriptions", "raise it, or subscribe to patterns"},
+    {Limit::subscription_memory, "subscription_memory", "limits.memory", "raise it, or add nodes"},
+    {Limit::key_memory, "key_memory", "compact.key_bytes", "raise it, or read fewer topics"},
+    {Limit::claims, "claims", "256", "claim more events at a time"},
+    {Limit::backups, "backups", "2", "take one backup after the other"},
+    {Limit::watchers, "watchers", "32", "close some consoles"},
 
     // --- Kafka's connections
     {Limit::kafka_login_bytes, "kafka_login_bytes", "32 KiB", "make the client authenticate first"},
@@ -31,8 +49,21 @@ constexpr auto kLimitRows = std::to_array<LimitRow>({
     {Limit::kafka_group_members, "kafka_group_members", "1,000 members, 4 MiB", "split the group"},
 
     // --- tables
+    {Limit::quota, "quota", "that of the pattern", "raise it, or remove events or topics"},
+    {Limit::ids, "ids", "256 MiB forever, 8 MiB leased", "keep fewer ids forever, or release leased ones"},
+    {Limit::schedule, "schedule", "384 MiB delayed, 128 MiB with ttl", "cancel delayed events, or delete keys"},
+    {Limit::topic_settings, "topic_settings", "that of the table", "remove unused settings or closed topics"},
+    {Limit::groups, "groups", "that of the table", "remove unused groups, or commit what is finished"},
+    {Limit::tokens, "tokens", "10,000 tokens, 250,000 revocations", "remove unused tokens, or lift revocations"},
 
     // --- the peer port
+    {Limit::peer_handshakes, "peer_handshakes", "64 at once", "let only members reach the peer port"},
+    {Limit::peer_handshake_timeout, "peer_handshake_timeout", "10 s", "let only members reach the peer port"},
+    {Limit::peer_authentication, "peer_authentication", "8 failures a second, 32 from all addresses",
+     "check the caller's secret or certificate"},
+    {Limit::peer_copies, "peer_copies", "4 under one name", "stop the processes that use this member's name"},
+    {Limit::peer_frame, "peer_frame", "16 MiB, 64 KiB in a handshake", "check what runs at that address"},
+    {Limit::peer_silence, "peer_silence", "5 s", "check that member and the network"},
 
 });
 

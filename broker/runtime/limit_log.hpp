@@ -18,12 +18,27 @@ namespace weir::broker {
 enum class Limit : std::uint8_t {
   // --- all ports for clients
   connections,
+  connection_share,
+  open_files,
   header_timeout,
   body_timeout,
   idle_timeout,
   stalled_write,
   buffer_memory,
   // --- HTTP and WebSocket
+  request_head,
+  request_size,
+  request_field,
+  pipelined_bytes,
+  sign_in,
+  ping_timeout,
+  close_timeout,
+  subscriptions,
+  subscription_memory,
+  key_memory,
+  claims,
+  backups,
+  watchers,
 
   // --- Kafka's connections
   kafka_login_bytes,
@@ -39,8 +54,20 @@ enum class Limit : std::uint8_t {
   kafka_group_members,
 
   // --- tables
+  quota,
+  ids,
+  schedule,
+  topic_settings,
+  groups,
+  tokens,
 
   // --- the peer port
+  peer_handshakes,
+  peer_handshake_timeout,
+  peer_authentication,
+  peer_copies,
+  peer_frame,
+  peer_silence,
 
   count,
 };

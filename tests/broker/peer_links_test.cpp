@@ -247,7 +247,8 @@ TEST_F(PeerLinksTest, RandomBytesCloseTheirConnectionOnly) {  // FAULTS 86, 89
 
 TEST_F(PeerLinksTest, AnnouncedLengthsBeyondTheLimitCloseAtOnce) {  // FAULTS 86
   use({"n1"});
-  const auto a = start(0);
+  const auto usual = config(0);
+  const auto a = start(0, usual);
   for (const std::uint32_t length :
        {static_cast<std::uint32_t>(wire::kHandshakeBytesMax + 1), 0x7FFFFFFFU, 0xFFFFFFFFU, 0U}) {
     std::string header = bytes_of(a->node.me).substr(0, wire::kFrameHeaderBytes);
@@ -256,6 +257,7 @@ TEST_F(PeerLinksTest, AnnouncedLengthsBeyondTheLimitCloseAtOnce) {  // FAULTS 86
     asio::write(socket, asio::buffer(header));
     EXPECT_TRUE(is_closed(socket)) << length;
   }
+  EXPECT_EQ(usual.limit_log->count(Limit::peer_frame), 3U);
 }
 
 TEST_F(PeerLinksTest, NothingButAHelloIsHeardFirst) {  // FAULTS 89
@@ -280,6 +282,7 @@ TEST_F(PeerLinksTest, ASilentStrangerIsClosedByTheDeadline) {
   tcp::socket slow = stranger(0);
   asio::write(slow, asio::buffer(bytes_of(a->node.me).substr(0, 30)));
   EXPECT_TRUE(is_closed(slow));
+  EXPECT_TRUE(until([&] { return hasty.limit_log->count(Limit::peer_handshake_timeout) == 2; }));
 }
 
 TEST_F(PeerLinksTest, StrangersBeyondTheLimitAreClosedAtOnce) {
@@ -293,6 +296,7 @@ TEST_F(PeerLinksTest, StrangersBeyondTheLimitAreClosedAtOnce) {
   std::vector<tcp::socket> waiting;
   for (int i = 0; i < 4; ++i) { waiting.push_back(stranger(0)); }
   EXPECT_TRUE(is_closed(waiting.front())) << "it has waited longest";
+  EXPECT_TRUE(until([&] { return few.limit_log->count(Limit::peer_handshakes) == 1; }));
   EXPECT_TRUE(b->can_send_to(*a)) << "a connection that stands is not touched";
 }
 
@@ -419,7 +423,8 @@ TEST_F(PeerLinksTest, AMemberThatCallsAgainReplacesItsConnection) {
 
 TEST_F(PeerLinksTest, AnotherFolderUnderAMembersNameDoesNotPushItOut) {  // FAULTS 24
   use({"n1", "n2"});
-  const auto a = start(0);
+  const auto usual = config(0);
+  const auto a = start(0, usual);
   const auto b = start(1);
   ASSERT_TRUE(connect(*a, *b));
   a->node.ups.clear();
@@ -436,6 +441,7 @@ TEST_F(PeerLinksTest, AnotherFolderUnderAMembersNameDoesNotPushItOut) {  // FAUL
   tcp::socket one_more = stranger(0);
   asio::write(one_more, asio::buffer(bytes_of(other.me)));
   EXPECT_TRUE(is_closed(one_more)) << "even they are bounded";
+  EXPECT_EQ(usual.limit_log->count(Limit::peer_copies), 1U);
   EXPECT_TRUE(a->node.ups.empty()) << "who answers at the member's address is the member";
   a->node.received.clear();
   EXPECT_TRUE(b->can_send_to(*a));

@@ -298,7 +298,8 @@ TEST_F(PeerProofTest, StrangersDoNotKeepOutAMemberThatHasProvedNothingYet) {
 
 TEST_F(PeerProofTest, ThoseWhoFailAgainAndAgainAreHungUpOnBeforeTheirHandshake) {
   use({"n1", "n2"});
-  const auto a = start(0, proved(0, by_secret(kOldSecret)));
+  const auto strict = proved(0, by_secret(kOldSecret));
+  const auto a = start(0, strict);
   const tls::SharedProof wrong = by_secret(kNewSecret);
   const auto refusal = [&] {
     tls::Stream stream(stranger(0));
@@ -310,6 +311,7 @@ TEST_F(PeerProofTest, ThoseWhoFailAgainAndAgainAreHungUpOnBeforeTheirHandshake) 
   };
   EXPECT_TRUE(tls::is_alert(refusal())) << "it says why";
   EXPECT_TRUE(until([&] { return !tls::is_alert(refusal()); }));
+  EXPECT_GT(strict.limit_log->count(Limit::peer_authentication), 0U);
 }
 
 TEST_F(PeerProofTest, TheSecretIsExchangedNodeByNode) {
