@@ -42,7 +42,7 @@ constexpr std::array kMemory = row::section(
              .advice = "Raise it for a few fast readers on a slow network."}),
         row::count<[](auto& c) -> auto& { return c.limits.connections_max; }>(
             "limits.connections", "limit-connections",
-            {.help = "HTTP and WebSocket connections. Further ones get a 503 and are closed",
+            {.help = "HTTP, WebSocket and Kafka connections. Further ones get a 503 and are closed",
              .preset = "a quarter of `limits.memory` at 32 KiB each, within the limit of open files",
              .advice = "Also raise the limit of open files (`ulimit -n`)."}),
         row::count<[](auto& c) -> auto& { return c.limits.subscriptions_max; }>(

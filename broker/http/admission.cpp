@@ -64,10 +64,24 @@ std::optional<Decision> authorize_request(Connection& connection, Request& reque
 asio::awaitable<Decision> authorize_after_barrier(std::shared_ptr<Connection> connection,
                                                   std::shared_ptr<Request> request, Match match, Transport transport) {
   const std::uint32_t timeout_ms = timeout_in(request->query, connection->thread().limits().publish_timeout_ms);
+  // A connection beyond the limits must not wait for a leader: there are too few of them.
+  if (connection->fair().seat() != Seat::normal && !match.route->is(kHealthCheck)) {
+    co_return refusal_of(*connection, *request, transport);
+  }
   Decision learnt = co_await learn_tokens(connection->thread_ptr(), timeout_ms, purpose_of(*request));
   if (!learnt) { co_return learnt; }
   auto decision = authorize_request(*connection, *request, match, transport);
   co_return decision ? *std::move(decision) : refusal_of(*connection, *request, transport);
+}
+
+bool has_capacity_for(Connection& connection, const Request& request, const Route& route, Transport transport) {
+  const FairClient& fair = connection.fair();
+  if (fair.seat() == Seat::normal || route.is(kHealthCheck)) { return true; }
+  if (!request.caller) {
+    return transport == Transport::websocket && fair.may_sign_in() && connection.thread().credentials().are_needed();
+  }
+  if (route.is(kUpgrades | kStoresEvents | kReturnsEvents | kEndless)) { return false; }
+  return route.needs == Needs::metrics || route.needs == Needs::revoke || allows(request.caller, wire::Verb::admin, {});
 }
 
 }  // namespace weir::broker::http

@@ -23,4 +23,9 @@ namespace weir::broker::http {
                                                                        std::shared_ptr<Request> request, Match match,
                                                                        Transport transport);
 
+/// Whether the connection may be used for this authorized request. Beyond the limit of connections, that holds for
+/// health checks, and for the requests of operators that carry no events.
+[[nodiscard]] bool has_capacity_for(Connection& connection, const Request& request, const Route& route,
+                                    Transport transport);
+
 }  // namespace weir::broker::http

@@ -77,7 +77,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"drain", post, "/v1/cluster/drain", Needs::admin, &kDrainOperation, kAudited},
     {"drain_end", delete_, "/v1/cluster/drain", Needs::admin, &kDrainEndOperation, kAudited},
     {"raft_log", get, "/v1/raft/log", Needs::admin, &kRaftLogOperation, kWithHead},
-    {"raft_watch", get, "/v1/raft/watch", Needs::admin, &kRaftWatchOperation},
+    {"raft_watch", get, "/v1/raft/watch", Needs::admin, &kRaftWatchOperation, kEndless},
     {"backup", get, "/v1/backup", Needs::admin, &kBackupOperation, kAudited},
     {"tokens", get, "/v1/tokens", Needs::admin, &kTokensOperation, kWithHead},
     {"token_put", put, "/v1/tokens/{name}", Needs::admin, &kTokenPutOperation, kByLeader | kAudited},

@@ -41,6 +41,8 @@ constexpr std::size_t kSmallAnswerBytes = std::size_t{16} << 10U;
 /// The same for metrics, which an operator needs most when the memory is full.
 constexpr std::size_t kMetricsBytes = std::size_t{256} << 10U;
 
+enum class Next : std::uint8_t { request = 1, close = 2 };
+
 bool can_queue(Connection& connection, const Response& response, std::size_t free_bytes = kSmallAnswerBytes) {
   return response.body.size() <= free_bytes || connection.queued().admits(response.body.size());
 }
@@ -50,6 +52,7 @@ std::string answer_text(Connection& connection, const Request& request, Response
   if (!can_queue(connection, response, request.path == "/metrics" ? kMetricsBytes : kSmallAnswerBytes)) {
     response = to_response(overloaded("too many answers wait for clients that do not read them"));
   }
+  if (response.cause) { connection.session()->report(response.cause->limit, response.cause->detail); }
   std::string text = head_text(response, BodyFraming::length, after, request);
   if (request.method != Method::head && response.status != 204) { text += response.body; }
   return text;
@@ -61,6 +64,20 @@ asio::awaitable<void> refuse_and_close(SharedConnection connection, SharedReques
   std::string answer = answer_text(*connection, *request, to_response(problem), After::close);
   const bool sent = co_await connection->write(std::move(answer));
   if (sent) { co_await connection->linger(); }
+}
+
+/// Unlike refuse_and_close(), this does not linger, which would hold a connection that there is no capacity for.
+asio::awaitable<Next> refuse_connection(SharedConnection connection, SharedRequest request) {
+  const Failure failure = connection->session()->refuse_connection();
+  std::string answer = answer_text(*connection, *request, to_response(failure), After::close);
+  co_await connection->write(std::move(answer));
+  co_return Next::close;
+}
+
+Problem problem_in(HeadError error) {
+  Problem problem = protocol_error(error.status, std::move(error.text));
+  if (error.limit) { problem.limit = error.limit; }
+  return problem;
 }
 
 std::size_t body_bytes_max(const Request& request, const std::expected<Match, Problem>& match, NetThread& thread) {
@@ -90,8 +107,6 @@ std::expected<Match, Problem> admit(Request& request, Connection& connection) {
   }
   return find_route(request);
 }
-
-enum class Next : std::uint8_t { request = 1, close = 2 };
 
 /// What waited for events, or for this node to catch up, is not given to somebody whose token has ended meanwhile. A
 /// write is done by then, and its answer says so.
@@ -172,8 +187,10 @@ Decision admit_body(Connection& connection, const Request& request) {
 /// Why a body was not read to its end.
 Problem unread_body(Connection& connection, HeadError error) {
   constexpr unsigned kNoRoom = 503;
-  if (error.status == kNoRoom) { return problem_of(refusal(connection.share().ruling())); }
-  return protocol_error(error.status, std::move(error.text));
+  if (error.status == kNoRoom) {
+    return problem_of(refusal(connection.share().ruling()).because_of(Limit::buffer_memory));
+  }
+  return problem_in(std::move(error));
 }
 
 asio::awaitable<void> give_up_body(SharedConnection connection, std::shared_ptr<Request> request, HeadError error) {
@@ -181,6 +198,12 @@ asio::awaitable<void> give_up_body(SharedConnection connection, std::shared_ptr<
   Problem problem = unread_body(*connection, std::move(error));
   forget_body(*connection, *request);
   co_await refuse_and_close(connection, request, std::move(problem));
+}
+
+/// Whether the connection is beyond the limits, and this request no exception.
+bool is_excess(Connection& connection, const Request& request, const std::expected<Match, Problem>& match) {
+  if (connection.fair().seat() == Seat::normal) { return false; }
+  return !match || !has_capacity_for(connection, request, *match->route, transport_of(request, match));
 }
 
 asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders encoders,
@@ -194,6 +217,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     if (!*decision) { match = std::unexpected(problem_of(std::move(decision->error()))); }
     connection->begin_request(request->caller);
   }
+  if (is_excess(*connection, *request, match)) { co_return co_await refuse_connection(connection, request); }
   if (match && transport == Transport::websocket) {
     const auto upgraded = become_websocket(*connection, std::move(encoders), *request, *match);
     if (upgraded) { co_return Next::close; }
@@ -253,29 +277,9 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   co_return sent&& after == After::keep_alive ? Next::request : Next::close;
 }
 
-bool asks_for_health(const Request& request) {
-  const auto match = find_route(request);
-  return match && match->route->is(kHealthCheck);
-}
-
 std::shared_ptr<RequestParser> make_parser(const HttpLimits& limits) {
   return std::make_shared<RequestParser>(
       HeadLimits{limits.header_bytes_max, limits.headers_max, limits.request_line_bytes_max});
-}
-
-/// Serves a connection beyond the limits: whoever looks after the node gets an answer even then.
-asio::awaitable<void> serve_beyond_limits(SharedConnection connection, SharedEncoders encoders) {
-  auto parser = make_parser(connection->thread().limits());
-  if (connection->fair().seat() == Seat::health_checks) {
-    const auto head = co_await read_request_head(connection, parser, Turn::first);
-    if (head && asks_for_health(parser->request())) {
-      co_await serve_request(connection, encoders, std::move(parser));
-      co_return;
-    }
-  }
-  connection->thread().metrics().connections_refused.fetch_add(1, std::memory_order_relaxed);
-  std::string answer = answer_text(*connection, {}, to_response(too_many_connections()), After::close);
-  co_await connection->write(std::move(answer));
 }
 
 /// Begins a connection to a port that speaks HTTPS. False: it ends here.
@@ -297,8 +301,9 @@ asio::awaitable<void> serve(SharedConnection connection, SharedEncoders encoders
     const bool is_open = co_await open_encrypted(connection);
     if (!is_open) { co_return; }
   }
-  if (connection->fair().seat() != Seat::normal) {
-    co_await serve_beyond_limits(connection, encoders);
+  if (connection->fair().seat() == Seat::none) {
+    auto unread = std::make_shared<Request>();
+    co_await refuse_connection(connection, unread);
     co_return;
   }
   Turn turn = Turn::first;
@@ -306,9 +311,13 @@ asio::awaitable<void> serve(SharedConnection connection, SharedEncoders encoders
     auto parser = make_parser(connection->thread().limits());
     const auto head = co_await read_request_head(connection, parser, turn);
     if (!head) {
-      if (head.error().status == kNobody) { break; }
-      Problem problem = protocol_error(head.error().status, head.error().text);
       auto unread = std::make_shared<Request>();
+      if (connection->fair().seat() == Seat::health_checks) {
+        co_await refuse_connection(connection, unread);
+        co_return;
+      }
+      if (head.error().status == kNobody) { break; }
+      Problem problem = problem_in(head.error());
       co_await refuse_and_close(connection, unread, std::move(problem));
       co_return;
     }

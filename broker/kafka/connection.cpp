@@ -341,6 +341,7 @@ void Connection::close_for(const RequestHeader& request, std::string_view why) {
 
 void Connection::tick(SteadyClock::time_point now) {
   if (session_->visitor().has_to_leave(now)) { stop_reading(); }
+  if (session_->must_yield()) { leave(); }
   if (now >= read_deadline_) { close_at(read_limit_); }
   if (now >= write_deadline_ && stream_.socket().is_open()) {
     session_->report(Limit::stalled_write);

@@ -95,10 +95,17 @@ Served note_coordinator_term(std::shared_ptr<Connection> connection) {
   connection->state().coordinator_term = another_leads ? status.term.next() : status.term;
 }
 
+/// Beyond its address's limit, a client may still get a connection by its token, if this node can tell at once.
+bool may_connect(ClientSession& session) {
+  if (session.fair().seat() == Seat::normal) { return true; }
+  const Credentials& credentials = session.thread()->credentials();
+  return session.fair().may_sign_in() && credentials.are_needed() && credentials.are_complete();
+}
+
 Served serve_connection(std::shared_ptr<Connection> connection) {
   ClientSession& session = connection->session();
-  if (session.fair().seat() != Seat::normal) {
-    connection->thread().metrics().connections_refused.fetch_add(1, std::memory_order_relaxed);
+  if (!may_connect(session)) {
+    session.refuse_connection();
     co_return;
   }
   const bool is_open = co_await connection->open();
@@ -107,6 +114,7 @@ Served serve_connection(std::shared_ptr<Connection> connection) {
   // they try another.
   NetThread& thread = connection->thread();
   const auto status = co_await thread.status();
+  if (!status->leader && session.fair().seat() != Seat::normal) { co_return connection->leave(); }
   if (!status->leader || !thread.credentials().are_complete()) {
     const Decision learnt = co_await learn_tokens(session.thread(), kCatchUpMs);
     if (!learnt) { co_return connection->leave(); }

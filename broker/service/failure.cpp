@@ -1,5 +1,8 @@
 #include "broker/service/failure.hpp"
 
+#include <algorithm>
+#include <array>
+
 #include "broker/runtime/time_text.hpp"
 
 namespace weir::broker {
@@ -32,14 +35,25 @@ Failure reused_id_failure(const wire::Refused& refused) {
   return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
 }
 
+/// Parsers return only a text, in which they word a field's limit in one of these ways.
+bool names_limit(std::string_view detail) {
+  constexpr auto kLimitWordings =
+      std::to_array<std::string_view>({" at most ", " must have 1 to ", " longer than ", " too many "});
+  // The texts of other faults in JSON quote the payload, which must not reach the log.
+  if (detail.contains("not JSON")) { return detail.ends_with(": too deep"); }
+  return std::ranges::any_of(kLimitWordings, [detail](std::string_view wording) { return detail.contains(wording); });
+}
+
 }  // namespace
 
 Failure bad_request(std::string detail) {
-  return {FailureKind::bad_request, std::move(detail)};
+  Failure failure{FailureKind::bad_request, std::move(detail)};
+  if (names_limit(failure.detail)) { failure.limit = Limit::request_field; }
+  return failure;
 }
 
 Failure too_large(std::string detail) {
-  return {FailureKind::too_large, std::move(detail)};
+  return Failure{FailureKind::too_large, std::move(detail)}.because_of(Limit::request_size);
 }
 
 Failure unsupported_format(std::string detail) {
@@ -159,7 +173,7 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
       return retriable(FailureKind::disk_full, detail_or("nothing was stored; writes resume when there is room"),
                        kAfterOperatorMs);
     case Kind::too_large:
-      return too_large(detail_or("the request is too large once encoded"));
+      return {FailureKind::too_large, detail_or("the request is too large once encoded")};
     case Kind::out_of_sequence:
     case Kind::old_epoch:
     case Kind::unknown_producer:
@@ -197,7 +211,8 @@ Failure failure_of(ReadError error) {
       return {.kind = FailureKind::too_many_keys,
               .detail =
                   "the keys of these topics do not fit into this node's memory for keys; read fewer topics, read "
-                  "from earliest, or raise compact.key_bytes"};
+                  "from earliest, or raise compact.key_bytes",
+              .limit = Limit::key_memory};
     case ReadError::bucket_unavailable:
       return bucket_unavailable(
           "these events are only in the bucket, which is unavailable or has a bad object; nothing is skipped: try "

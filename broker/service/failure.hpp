@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
+#include "broker/runtime/limit_log.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
@@ -71,9 +72,14 @@ struct Failure {
   Retry retry = Retry::unsafe;
   std::optional<std::uint32_t> retry_after_ms = std::nullopt;
   std::vector<Fact> facts = {};
+  std::optional<Limit> limit = std::nullopt;  ///< the cause, which whoever sends the refusal reports
 
   [[nodiscard]] Failure&& with(std::string_view name, Fact::Value value) && {
     facts.push_back({name, std::move(value)});
+    return std::move(*this);
+  }
+  [[nodiscard]] Failure&& because_of(Limit cause) && {
+    limit = cause;
     return std::move(*this);
   }
   /// Begins the detail with the place in the request that caused the failure, such as "line 3: ".

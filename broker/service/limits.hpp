@@ -40,7 +40,7 @@ struct HttpLimits {
   std::uint32_t stalled_write_ms = 60'000;      ///< client accepts no byte: connection dropped
   std::uint32_t publish_timeout_ms = 5'000;     ///< `timeout` default; 503 or 504
   bool websocket_deflate = false;               ///< whether a WebSocket's text messages may be compressed
-  RetentionLimits retention;                    ///< shown where a topic has no limits of its own
+  RetentionLimits retention = {};               ///< shown where a topic has no limits of its own
   std::uint64_t tombstones_ms = 0;              ///< likewise: PackLimits::tombstones_ms
   std::size_t kafka_partitions = 1;             ///< of a topic whose Kafka client names no number
   /// Kafka's INVALID_TRANSACTION_TIMEOUT. Flink asks for an hour.

@@ -107,13 +107,20 @@ asio::awaitable<void> Listener::accept(std::shared_ptr<Listener> self) {
     tcp::socket socket(self->threads_[number % self->threads_.size()]->net());
     const auto [ec] = co_await self->acceptor_.async_accept(socket, asio::as_tuple(asio::use_awaitable));
     if (ec == asio::error::operation_aborted) { co_return; }
+    LimitLog& limit_log = *self->server_->config.limit_log;
     if (ec) {
+      if (ec == asio::error::no_descriptors || ec == boost::system::errc::too_many_files_open_in_system) {
+        limit_log.report(Limit::open_files, {.detail = ec.message()});
+      }
       pause.expires_after(kAcceptPause);
       co_await pause.async_wait(asio::as_tuple(asio::use_awaitable));
       continue;
     }
     if (self->full()) {
       self->server_->metrics.connections_refused.fetch_add(1, std::memory_order_relaxed);
+      Code gone;
+      limit_log.report(Limit::connections, {.from = address_text(socket.remote_endpoint(gone)),
+                                            .detail = "those for health checks are taken too"});
       // Without a handshake, the client of an encrypted port could not read the reason.
       if (!self->threads_.front()->encryption().clients) {
         turn_away(std::move(socket), self->port_.refusal_text(too_many_connections()));

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -177,6 +178,81 @@ TEST(Seats, Fault102OneAddressLeavesATenthAndHealthIsAlwaysTold) {
     EXPECT_EQ(reply.header("connection"), "close") << line;
   }
   EXPECT_EQ(neighbour.get("/v1/topics"), "HTTP/1.1 200 OK") << "it keeps its connection";
+}
+
+/// All come from one address, and ann has opened as many WebSockets as she may.
+class BehindAProxy : public testing::Test {
+ protected:
+  BehindAProxy() {
+    broker.set_tokens(table_of({{"ann", {"sub:**"}}, {"bob", {"sub:**"}}, {"ops", {"admin"}}, {"eye", {"metrics"}}}));
+    while (opens("ann")) {}
+  }
+
+  bool opens(const std::string& who) {
+    auto socket = std::make_unique<TestWebSocket>(broker.port(), "/v1/ws", bearer(who));
+    if (socket->status() != 101) { return false; }
+    sockets.push_back(std::move(socket));
+    return true;
+  }
+  /// As a browser does it.
+  std::string sign_in(const std::string& who) {
+    TestWebSocket& socket = *sockets.emplace_back(std::make_unique<TestWebSocket>(broker.port()));
+    socket.send_text(R"({"op":"auth","rid":1,"token":")" + token_for(who) + "\"}");
+    return socket.next_text();
+  }
+
+  TestBroker broker{HttpLimits{.connections_max = 100}};
+  std::vector<std::unique_ptr<TestWebSocket>> sockets;
+};
+
+TEST_F(BehindAProxy, OneUserGetsNineTenthsAndOthersTheRest) {
+  EXPECT_EQ(sockets.size(), 90U);
+  EXPECT_EQ(ask(broker, "GET /v1/topics", bearer("ann")).status, 503U);
+  EXPECT_EQ(ask(broker, "GET /v1/topics").status, 503U);
+  EXPECT_EQ(ask(broker, "GET /v1/topics", bearer("bob")).status, 200U);
+  EXPECT_EQ(ask(broker, "GET /v1/connections", bearer("ops")).status, 200U);
+  EXPECT_TRUE(opens("bob"));
+}
+
+TEST_F(BehindAProxy, ATokenInTheFirstMessageCountsLikewise) {
+  EXPECT_TRUE(sign_in("bob").starts_with(R"({"op":"ack")"));
+  EXPECT_TRUE(sign_in("ann").contains("too many connections"));
+  EXPECT_EQ(sockets.back()->next().close_code(), 1013);
+  TestWebSocket silent(broker.port());
+  EXPECT_TRUE(silent.next_text().contains("too many connections"));
+}
+
+TEST_F(BehindAProxy, TheGreedyUserYieldsToOneWhoNeedsMoreThanIsLeft) {
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  std::size_t yielded = 0;
+  for (std::size_t of_bob = 0; of_bob < 12;) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline) << of_bob;
+    if (opens("bob")) { ++of_bob; }
+    for (auto& socket : std::span(sockets).first(90)) {
+      if (!socket || !socket->client().has_input()) { continue; }
+      EXPECT_TRUE(socket->next_text().starts_with(R"({"op":"goaway")"));
+      socket.reset();
+      ++yielded;
+    }
+  }
+  EXPECT_LE(yielded, 12U);
+  for (const auto& socket : std::span(sockets).subspan(90)) { EXPECT_FALSE(socket->client().has_input()); }
+}
+
+TEST_F(BehindAProxy, OperatorsAreServedWhenNothingIsLeft) {
+  std::vector<std::unique_ptr<Neighbour>> others;
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_EQ(others.emplace_back(std::make_unique<Neighbour>(broker))->get("/v1/topics"), "HTTP/1.1 401 Unauthorized");
+  }
+  EXPECT_EQ(ask(broker, "GET /v1/topics", bearer("bob")).status, 503U);
+  EXPECT_EQ(ask(broker, "GET /metrics", bearer("bob")).status, 503U);
+  EXPECT_EQ(ask(broker, "GET /metrics", bearer("eye")).status, 200U);
+  const Reply listed = ask(broker, "GET /v1/connections", bearer("ops"));
+  EXPECT_EQ(listed.status, 200U);
+  EXPECT_EQ(listed.header("connection"), "close");
+  for (const char* const endless : {"GET /v1/events/a?follow=1", "GET /v1/raft/watch"}) {
+    EXPECT_EQ(ask(broker, endless, bearer("ops")).status, 503U) << "it would hold a connection for health checks";
+  }
 }
 
 }  // namespace

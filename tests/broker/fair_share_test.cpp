@@ -79,6 +79,44 @@ TEST(Seats, OneAddressDoesNotGetTheLastTenth) {
   EXPECT_EQ(seat_of(101 + kHealthSeats, 1, 100), Seat::none);
 }
 
+TEST(Seats, APrincipalAloneGetsNineTenthsAndTheLastAreForAdmins) {
+  EXPECT_TRUE(grants_connection(Rank::user, 8999, 1001, 10'000));
+  EXPECT_FALSE(grants_connection(Rank::user, 9000, 1000, 10'000));
+  EXPECT_FALSE(grants_connection(Rank::admin, 9000, 1000, 10'000)) << "an admin's program may leak too";
+  EXPECT_FALSE(exceeds_connection_quota(9000, 1000));
+  EXPECT_TRUE(grants_connection(Rank::user, 0, kHealthSeats + 1, 10'000));
+  EXPECT_FALSE(grants_connection(Rank::user, 0, kHealthSeats, 10'000));
+  EXPECT_TRUE(grants_connection(Rank::admin, 0, 1, 10'000));
+  EXPECT_FALSE(grants_connection(Rank::admin, 0, 0, 10'000));
+  EXPECT_FALSE(exceeds_connection_quota(10, 0)) << "a full node closes nothing of modest principals";
+}
+
+TEST(Seats, TwoGreedyPrincipalsSettleWithinAFactorOfThree) {
+  constexpr std::size_t kMax = 10'000;
+  std::size_t first = 9000;
+  std::size_t second = 0;
+  std::size_t closed = 0;
+  for (std::size_t round = 0; round < 2 * kMax; ++round) {
+    for (std::size_t* const own : {&first, &second}) {
+      const std::size_t free = kMax - first - second;
+      if (grants_connection(Rank::user, *own, free, kMax)) { ++*own; }
+      if (exceeds_connection_quota(*own, free)) {
+        --*own;
+        ++closed;
+      }
+    }
+  }
+  EXPECT_GT(3 * second, first);
+  EXPECT_EQ(closed, 9000 - first) << "none was closed and opened again";
+  EXPECT_TRUE(grants_connection(Rank::user, 0, kMax - first - second, kMax)) << "a third finds capacity at once";
+}
+
+TEST(Seats, ThoseWhoHaveYetToSendATokenLeaveConnectionsForHealthChecks) {
+  EXPECT_TRUE(may_await_token(916, 916, 1000));
+  EXPECT_FALSE(may_await_token(917, 917, 1000));
+  EXPECT_FALSE(may_await_token(1001, 1, 1000)) << "no token would get it a connection";
+}
+
 TEST(FairClient, AnAddressStandsForItsOwner) {
   const auto text_of = [](const char* address) { return client_text(boost::asio::ip::make_address(address)); };
   EXPECT_EQ(text_of("2001:db8:1:2::1"), text_of("2001:db8:1:2:ffff:ffff:ffff:ffff")) << "one network";

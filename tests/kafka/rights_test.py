@@ -295,5 +295,27 @@ class FirstToken(unittest.TestCase):
             self.assertTrue(client.is_closed())
 
 
+class Connections(unittest.TestCase):
+    def test_one_principal_leaves_connections_to_others_on_both_ports(self):
+        with KafkaCluster(1, tokens=True, flags=["--limit-connections", "50"]) as cluster:
+            broker = cluster["n1"]
+            port = cluster.kafka_port(broker)
+            ann, bob = (cluster.create_token(name, "sub:**") for name in ("ann", "bob"))
+            of_ann = []
+            while len(of_ann) < 50:
+                client = self.enterContext(Client(port))
+                try:
+                    client.sign_in(ann)
+                except wire.Closed:
+                    break
+                of_ann.append(client)
+            self.assertIn(len(of_ann), range(42, 46), "nine tenths, less what the test's own client has")
+            self.assertEqual(errors(self.enterContext(Client(port, bob)).ask("Metadata")), set())
+            self.assertEqual(broker.client.get("/v1/connections").status, 200)
+            self.assertIn(
+                'weir_limits_reached_total{limit="connections"} 1\n', broker.client.get("/metrics").body.decode()
+            )
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

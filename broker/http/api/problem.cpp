@@ -103,7 +103,8 @@ Problem problem_of(Failure failure) {
                   .detail = with_advice(std::move(failure.detail), has_token ? "" : mapping.advice),
                   .retry = failure.retry,
                   .retry_after_ms = failure.retry_after_ms,
-                  .members = std::move(failure.facts)};
+                  .members = std::move(failure.facts),
+                  .limit = failure.limit};
   if (failure.kind == FailureKind::unauthenticated || has_token) {
     problem.headers.emplace_back("WWW-Authenticate", bearer_challenge(problem.members));
   }
@@ -191,6 +192,7 @@ std::string to_json(const Failure& failure) {
 Response to_response(const Problem& problem) {
   Response response{
       .status = problem.status, .content_type = "application/problem+json", .body = to_json(problem) + '\n'};
+  if (problem.limit) { response.cause = {.limit = *problem.limit, .detail = problem.detail}; }
   if (problem.retry_after_ms) {
     response.add_header("Retry-After", std::to_string((*problem.retry_after_ms + 999) / 1000));
   }

@@ -24,6 +24,7 @@ struct Problem {
   std::vector<Fact> members = {};
   /// Additional response headers: {"Allow", "GET"}.
   std::vector<std::pair<std::string_view, std::string>> headers = {};
+  std::optional<Limit> limit = std::nullopt;  ///< see Failure
 };
 
 [[nodiscard]] Problem problem_of(Failure failure);

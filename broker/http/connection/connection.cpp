@@ -73,11 +73,13 @@ asio::awaitable<Opening> Connection::encrypt(tls::SharedContext context) {
   const auto [unread, count] = co_await stream_.socket().async_receive(
       asio::buffer(&first, 1), asio::socket_base::message_peek, asio::as_tuple(asio::use_awaitable));
   set_idle(false);
+  if (timed_out_) { session_->report(Limit::idle_timeout); }
   if (unread || timed_out_) { co_return Opening::failed; }
   if (first != kTlsFirstByte) { co_return Opening::plain; }
   stream_.encrypt_as_server(*context);
   const auto [refused] = co_await stream_.async_handshake(asio::as_tuple(asio::use_awaitable));
   if (!refused) { co_return Opening::encrypted; }
+  if (timed_out_) { session_->report(Limit::header_timeout, "in the TLS handshake"); }
   thread_->metrics().handshakes_failed.fetch_add(1, std::memory_order_relaxed);
   co_return Opening::failed;
 }
@@ -104,9 +106,14 @@ void Connection::count_sent(std::size_t bytes) {
   session_->traffic().bytes_out += bytes;
 }
 
+void Connection::note_error(const Code& code) {
+  if (code && code == asio::error::timed_out) { session_->report(Limit::stalled_write); }
+}
+
 std::size_t Connection::write_now(std::string_view bytes) {
-  Code ignored;  // write() is told again
-  const std::size_t sent = stream_.write_now(asio::buffer(bytes), ignored);
+  Code code;  // write() fails too
+  const std::size_t sent = stream_.write_now(asio::buffer(bytes), code);
+  note_error(code);
   count_sent(sent);
   return sent;
 }
@@ -121,6 +128,7 @@ asio::awaitable<bool> Connection::write(std::string bytes, std::size_t sent) {
     sent += count;
     count_sent(count);
     if (ec) {
+      note_error(timed_out_ ? Code(asio::error::timed_out) : ec);
       gone_ = true;
       co_return false;
     }
@@ -175,15 +183,17 @@ bool Connection::read_ahead() {
     }
     goes_on = code == asio::error::would_block;
   } else {
-    // A readable socket without data: the client has closed.
+    // A readable socket without data: the connection has ended, and the read says why.
     const std::size_t available = stream_.socket().available(code);
     goes_on = available > 0 && input_.size() < kAheadBytesMax;
-    if (goes_on) {
-      const auto room = input_.prepare(std::min(available, kAheadBytesMax));
+    if (input_.size() < kAheadBytesMax) {
+      const auto room = input_.prepare(std::clamp<std::size_t>(available, 1, kAheadBytesMax));
       input_.commit(stream_.socket().read_some(room, code));
     }
   }
   if (goes_on) { return true; }
+  note_error(code);
+  if (input_.size() >= kAheadBytesMax) { session_->report(Limit::pipelined_bytes); }
   gone_ = true;
   interrupted_.notify();
   return false;
@@ -192,6 +202,8 @@ bool Connection::read_ahead() {
 void Connection::tick(Clock::time_point now) {
   if (visitor().has_to_leave(now)) { interrupted_.notify(); }
   if (feeds_ != nullptr && feeds_->watch_staleness(now)) { send_away(); }
+  // An upgraded connection has no socket: its WebSocket yields in its place.
+  if (stream_.socket().is_open() && session_->must_yield()) { drain(); }
   if (now < deadline_) { return; }
   timed_out_ = true;
   // An encrypted connection waits for its socket several times within one operation. Between two of these waits there

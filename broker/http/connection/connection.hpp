@@ -107,6 +107,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
 
  private:
   void count_sent(std::size_t bytes);
+  /// Reports it if the kernel has given up a client that accepted nothing (TCP_USER_TIMEOUT).
+  void note_error(const boost::system::error_code& code);
   void watch_once();
   /// Takes what the client sends while it is served. False, and notifies, if it has closed or sends without end.
   bool read_ahead();

@@ -15,8 +15,8 @@ namespace {
 
 using Read = std::expected<void, HeadError>;
 
-HeadError ended(ReadEnd end, const char* what) {
-  if (end == ReadEnd::timed_out) { return {408, std::string(what) + " did not arrive in time"}; }
+HeadError ended(ReadEnd end, const char* what, Limit timeout) {
+  if (end == ReadEnd::timed_out) { return {408, std::string(what) + " did not arrive in time", timeout}; }
   return {kNobody, "closed"};
 }
 
@@ -75,7 +75,9 @@ asio::awaitable<Read> read_request_head(std::shared_ptr<Connection> connection, 
     const ReadEnd read = co_await connection->read();
     connection->set_idle(false);
     if (read != ReadEnd::more) {
-      co_return std::unexpected(empty ? HeadError{kNobody, "silent"} : ended(read, "the header"));
+      if (!empty) { co_return std::unexpected(ended(read, "the header", Limit::header_timeout)); }
+      if (read == ReadEnd::timed_out) { connection->session()->report(Limit::idle_timeout); }
+      co_return std::unexpected(HeadError{kNobody, "silent"});
     }
     // The deadline covers the time from a request's first byte to its last header, however slowly bytes arrive.
     if (!begun) { connection->set_deadline(milliseconds(limits.header_timeout_ms)); }
@@ -103,7 +105,7 @@ asio::awaitable<Read> read_rest_of_body(std::shared_ptr<Connection> connection, 
   while (true) {
     if (!connection->share().hold(parser->request().body.size())) { co_return std::unexpected(no_memory()); }
     const ReadEnd end = co_await connection->read();
-    if (end != ReadEnd::more) { co_return std::unexpected(ended(end, "the body")); }
+    if (end != ReadEnd::more) { co_return std::unexpected(ended(end, "the body", Limit::body_timeout)); }
     if (auto read = take_arrived(*connection, *parser, bytes_max)) { co_return *std::move(read); }
   }
 }

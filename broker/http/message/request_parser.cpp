@@ -16,6 +16,11 @@ std::unexpected<HeadError> refused(unsigned status, std::string text) {
   return std::unexpected(HeadError{status, std::move(text)});
 }
 
+std::unexpected<HeadError> head_too_long(unsigned status, const char* what, std::size_t bytes_max) {
+  return std::unexpected(HeadError{
+      status, std::string(what) + " is longer than " + std::to_string(bytes_max) + " bytes", Limit::request_head});
+}
+
 /// True for fields that must be unique, as it would be unclear which of two applies.
 bool must_be_single(std::string_view name) {
   static constexpr std::array<std::string_view, 15> kSingle = {"authorization",
@@ -161,11 +166,11 @@ std::expected<std::size_t, HeadError> RequestParser::take_head(std::string_view 
   }
   const std::string_view line = bytes.substr(0, bytes.find("\r\n"));
   if (line.size() > limits_.request_line_bytes_max && size_without_token(line) > limits_.request_line_bytes_max) {
-    return refused(414, "the request line is longer than " + std::to_string(limits_.request_line_bytes_max) + " bytes");
+    return head_too_long(414, "the request line", limits_.request_line_bytes_max);
   }
   const auto end = bytes.find("\r\n\r\n");
   if (std::min(end, bytes.size()) > limits_.header_bytes_max) {
-    return refused(431, "the header is longer than " + std::to_string(limits_.header_bytes_max) + " bytes");
+    return head_too_long(431, "the header", limits_.header_bytes_max);
   }
   if (end == std::string_view::npos) { return skipped; }
   if (auto parsed = parse(bytes.substr(0, end + 4)); !parsed) { return std::unexpected(std::move(parsed.error())); }
@@ -209,7 +214,9 @@ std::expected<std::size_t, HeadError> RequestParser::take_body(std::string_view 
     if (code && !waits) { return std::unexpected(explained(code, {})); }
     taken += step;
     const std::size_t no_payload = waits ? bytes.size() - taken : step - (request_.body.size() - body_size);
-    if (no_payload > kChunkHeadBytesMax) { return refused(400, "a chunk line or trailer is too long"); }
+    if (no_payload > kChunkHeadBytesMax) {
+      return std::unexpected(HeadError{400, "a chunk line or trailer is too long", Limit::request_field});
+    }
     if (waits) { break; }
   }
   return taken;
@@ -252,7 +259,7 @@ void RequestParser::on_field_impl(beast_http::field /*field*/, View name, View v
     return;  // a trailer
   }
   if (request_.fields.size() == limits_.headers_max) {
-    return refuse(code, {431, "more than " + std::to_string(limits_.headers_max) + " headers"});
+    return refuse(code, {431, "more than " + std::to_string(limits_.headers_max) + " headers", Limit::request_head});
   }
   std::string lower = to_lower(name);
   if (request_.field(lower) && must_be_single(lower)) { return refuse(code, {400, "two '" + lower + "' headers"}); }

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "broker/http/message/request.hpp"
+#include "broker/runtime/limit_log.hpp"
 
 namespace weir::broker::http {
 
@@ -33,6 +34,7 @@ inline constexpr std::size_t kChunkHeadBytesMax = 4096;
 struct HeadError {
   unsigned status = 400;
   std::string text;
+  std::optional<Limit> limit = std::nullopt;  ///< that has caused it
 };
 
 class RequestParser final : private boost::beast::http::basic_parser<true> {

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "broker/http/message/request.hpp"
+#include "broker/runtime/limit_log.hpp"
 
 namespace weir::broker::http {
 
@@ -18,6 +20,12 @@ enum class Caching : std::uint8_t {
   revalidate = 2,  ///< store it, and revalidate it before each use
 };
 
+/// The limit for which a request is refused.
+struct LimitCause {
+  Limit limit;
+  std::string detail;
+};
+
 struct Response {
   unsigned status = 200;
   std::string content_type = {};  ///< empty: no Content-Type
@@ -27,6 +35,7 @@ struct Response {
   Caching caching = Caching::never;
   std::string outcome = {};  ///< for the audit trail: what was done, if the status does not say it
   bool is_dry_run = false;
+  std::optional<LimitCause> cause = std::nullopt;  ///< reported when the response is sent
 
   /// Adds a header line. Bytes that could end the line, or are not printable ASCII, become '?' (FAULTS 94, 114).
   Response& add_header(std::string_view name, std::string_view value);

@@ -174,7 +174,8 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const BackupPlace place(connection->http().metrics().backups_open);
   if (!place.taken()) {
     co_return to_response(overloaded("this node is writing " + std::to_string(kBackupsMax) +
-                                     " backups already; ask another node, or try again later"));
+                                     " backups already; ask another node, or try again later")
+                              .because_of(Limit::backups));
   }
   const auto confirmed = co_await pass_barrier(connection->thread_ptr(), *timeout_ms);
   if (!confirmed) { co_return to_response(confirmed.error()); }

@@ -103,8 +103,9 @@ Answer metrics_route(std::shared_ptr<Connection> connection, SharedRequest /*req
   Surroundings shell{service.config.data, service.config.flush_times, service.budget.held(),
                      service.config.log == nullptr ? 0 : service.config.log->lost_lines()};
   const std::string of_service = co_await scrape_metrics(&service.gateway, &service.metrics, std::move(shell));
-  co_return Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                     .body = of_service + connection->http().metrics().text()};
+  co_return Response{
+      .content_type = "text/plain; version=0.0.4; charset=utf-8",
+      .body = of_service + limit_metrics(*service.config.limit_log) + connection->http().metrics().text()};
 }
 
 Answer health_route(std::shared_ptr<Connection> /*connection*/, SharedRequest /*request*/, std::string /*name*/) {

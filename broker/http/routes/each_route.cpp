@@ -1,5 +1,6 @@
 #include "broker/http/routes/each_route.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -18,6 +19,10 @@ Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed
                            TopicRefusal topic_refusal) {
   const auto& thread = connection->thread_ptr();
   const auto began = Clock::now();
+  const auto has_limit = [](const InvalidEvent& event) { return event.failure.limit.has_value(); };
+  if (const auto first = std::ranges::find_if(parsed.invalid, has_limit); first != parsed.invalid.end()) {
+    connection->session()->report(first->failure);
+  }
   EachPublish publish{.valid = std::move(valid),
                       .invalid = std::move(parsed.invalid),
                       .topic_refusal = topic_refusal,

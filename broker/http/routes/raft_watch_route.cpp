@@ -207,7 +207,8 @@ Answer raft_watch_route(std::shared_ptr<Connection> connection, SharedRequest re
   auto seat = connection->thread().gateway().consensus().take_seat(plan->detail);
   if (!seat) {
     co_return to_response(overloaded(std::to_string(watch::View::kSeatsMax) +
-                                     " clients watch this node already; close one, or ask another node"));
+                                     " clients watch this node already; close one, or ask another node")
+                              .because_of(Limit::watchers));
   }
   const auto status = co_await connection->thread().status();
   const BodyWriter writer(connection, request);

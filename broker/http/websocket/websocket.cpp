@@ -31,6 +31,12 @@ constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10U;
 /// How much a client may still send during the closing handshake: more than two of the longest messages.
 constexpr std::size_t kClosingBytesMax = std::size_t{32} << 20U;
 
+/// A connection beyond its address's limit has only the time of a health check.
+std::chrono::milliseconds sign_in_time(const FairClient& fair) {
+  return fair.seat() == Seat::normal ? std::chrono::milliseconds(kSignInTime)
+                                     : std::chrono::milliseconds(fair.header_timeout_ms());
+}
+
 }  // namespace
 
 WebSocket::WebSocket(Connection& connection, std::shared_ptr<Encoders> encoders, Subprotocol subprotocol)
@@ -42,7 +48,8 @@ WebSocket::WebSocket(Connection& connection, std::shared_ptr<Encoders> encoders,
       negotiated_{.subprotocol = subprotocol},
       message_share_(thread_->server().budget),
       liveness_(Clock::now()),
-      sign_in_{.until = visitor().is_admitted() ? Clock::time_point::min() : Clock::now() + kSignInTime},
+      sign_in_{.until =
+                   visitor().is_admitted() ? Clock::time_point::min() : Clock::now() + sign_in_time(session_->fair())},
       feeds_(*thread_, *this, step_limits(subprotocol)),
       renewed_at_(Clock::now()),
       claims_(session_, {.room = [this] { return wire_->queued().room_for_answer().bytes; },
@@ -214,10 +221,14 @@ void WebSocket::receive(WsCloseFrame frame) {
 
 void WebSocket::receive(WsViolation violation) {
   if (!visitor().is_admitted() && violation.code != CloseCode::protocol_error) {
+    if (violation.code == CloseCode::too_big) { session_->report(Limit::sign_in, violation.reason); }
     turn_out();
   } else if (violation.code == CloseCode::too_big) {
-    close(violation.code, "a message has at most " + std::to_string(message_bytes_max()) + " bytes");
+    const std::string reason = "a message has at most " + std::to_string(message_bytes_max()) + " bytes";
+    session_->report(Limit::request_size, reason);
+    close(violation.code, reason);
   } else {
+    if (violation.code == CloseCode::try_again_later) { session_->report(Limit::buffer_memory, violation.reason); }
     close(violation.code, violation.reason);
   }
 }
@@ -254,9 +265,14 @@ void WebSocket::answer(std::string_view message, FrameKind kind) {
 void WebSocket::tick(Clock::time_point now) {
   if (stage_ == Stage::ended) { return; }
   const HttpLimits& limits = thread_->limits();
+  if (session_->fair().seat() == Seat::health_checks && now >= sign_in_.until) {
+    if (!is_closing()) { refuse_connection(std::nullopt); }
+    return end();
+  }
   if (wire_->is_finished()) {
-    if (liveness_.is_close_overdue(now, limits, wire_->last_sent())) { end(); }
-    return;
+    if (!liveness_.is_close_overdue(now, limits, wire_->last_sent())) { return; }
+    session_->report(Limit::close_timeout);
+    return end();
   }
   check_visitor(now);
   node_.is_stale = node_.level < wire::Level::marks;
@@ -265,7 +281,7 @@ void WebSocket::tick(Clock::time_point now) {
     renewed_at_ = now;
     feeds_.renew_cursors();
   }
-  if (feeds_.watch_staleness(now)) { send_away(); }
+  if (feeds_.watch_staleness(now) || session_->must_yield()) { send_away(); }
   if (wire_->is_finished()) { return; }
   const auto full_since = wire_->is_blocked() ? std::optional(wire_->last_sent()) : std::nullopt;
   const auto action = liveness_.check(now, limits, {.full_since = full_since, .is_read = !reading_pauses()});
@@ -281,7 +297,8 @@ void WebSocket::drop(Liveness::Action why) {
   const std::string reason = is_silent ? "no response to a ping" : "the client has stopped reading";
   HttpMetrics& metrics = http_->metrics();
   (is_silent ? metrics.websockets_silent : metrics.websockets_stalled).fetch_add(1, std::memory_order_relaxed);
-  if (const Log* const log = thread_->log()) {
+  session_->report(is_silent ? Limit::ping_timeout : Limit::stalled_write);
+  if (const Log* const log = thread_->log(); log != nullptr && thread_->server().drop_lines.admit()) {
     const Caller& caller = visitor().caller();
     log->info("dropped a WebSocket", {{"why", reason}, {"of", caller ? caller->name : "anybody"}});
   }
@@ -312,6 +329,7 @@ void WebSocket::close(CloseCode code, std::string_view reason) {
 
 void WebSocket::end() {
   if (std::exchange(stage_, Stage::ended) == Stage::ended) { return; }
+  if (wire_->has_timed_out()) { session_->report(Limit::stalled_write); }
   stop_feeds();
   claims_.interrupt();
   wire_->close();

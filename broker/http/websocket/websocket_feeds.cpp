@@ -48,7 +48,8 @@ void WebSocket::handle(WsSubscribe operation) {
     handle(WsRefused{operation.rid, operation.sid, bad_request("this sid is in use; unsub it first")});
   } else if (feeds_.all().size() >= count_max) {
     const std::string detail = "one connection holds at most " + std::to_string(count_max) + " subscriptions";
-    handle(WsRefused{operation.rid, operation.sid, {.kind = FailureKind::quota, .detail = detail}});
+    handle(WsRefused{
+        operation.rid, operation.sid, {.kind = FailureKind::quota, .detail = detail, .limit = Limit::subscriptions}});
   } else {
     if (cloud_) { operation.plan.data = DataForm::cloud_event; }
     if (negotiated_.cursor_form == CursorForm::full) { operation.plan.cursor_form = CursorForm::full; }

@@ -59,6 +59,7 @@ void WebSocket::handle_binary(raft::Bytes message) {
 
 void WebSocket::handle(const WsRefused& operation) {
   audit_if_denied(*session_, "WebSocket read", operation.failure);
+  session_->report(operation.failure);
   std::string frame = error_frame(operation.rid, operation.sid, operation.failure);
   if (operation.sid) { add_last_member(frame, "active", feeds_.find(*operation.sid) != nullptr ? "true" : "false"); }
   answer(frame);
@@ -74,6 +75,7 @@ ClientSession::Done WebSocket::responder(Operation operation) {
       self->turn_out();
     } else {
       audit_if_denied(*self->session_, "WebSocket write", written.error());
+      self->session_->report(written.error());
       self->answer(error_frame(operation.rid, std::nullopt, written.error()));
     }
     self->leave_if_answered();
@@ -164,8 +166,9 @@ asio::awaitable<void> WebSocket::sign_in(WsAuth operation) {
   sign_in_.is_checked = false;
   if (owner) {
     visitor().admit(*std::move(owner));
-    sign_in_.until = Clock::time_point::min();
     count_for_caller();
+    if (session_->fair().seat() == Seat::health_checks) { co_return refuse_connection(operation.rid); }
+    sign_in_.until = Clock::time_point::min();
     answer(ack_frame(operation.rid));
     check_feeds();
     follow_url();
@@ -185,7 +188,15 @@ void WebSocket::check_visitor(Clock::time_point now) {
   if (is_closing()) { return; }
   // Anybody can name a key that takes long to fetch, so a signed token ends on time even while the next is checked.
   if (sign_in_.is_checked && !(visitor().caller() && visitor().caller()->is_signed)) { return; }
-  if (visitor().has_to_leave(now) || (!visitor().is_admitted() && now >= sign_in_.until)) { turn_out(); }
+  if (visitor().has_to_leave(now)) { return turn_out(); }
+  if (visitor().is_admitted() || now < sign_in_.until) { return; }
+  if (!visitor().was_admitted()) { session_->report(Limit::sign_in, "no token came in time"); }
+  turn_out();
+}
+
+void WebSocket::refuse_connection(std::optional<std::uint64_t> rid) {
+  answer(error_frame(rid, std::nullopt, session_->refuse_connection()));
+  close(CloseCode::try_again_later, {});
 }
 
 void WebSocket::turn_out() {

@@ -153,6 +153,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   /// Ends the connection if its caller's token has ended, or if none was sent in time.
   void check_visitor(Clock::time_point now);
   void turn_out();
+  /// The connection is beyond the limits, and no token has changed that.
+  void refuse_connection(std::optional<std::uint64_t> rid);
 
   // --- subscriptions (websocket_feeds.cpp)
   [[nodiscard]] static Feeds::StepLimits step_limits(Subprotocol subprotocol);

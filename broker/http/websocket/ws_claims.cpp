@@ -21,6 +21,7 @@ void WsClaims::begin(WsClaim operation, std::string ack, std::string epoch, Repl
   Asked asked{
       .operation = std::move(operation), .ack = std::move(ack), .epoch = std::move(epoch), .reply = std::move(reply)};
   if (claims_.size() >= kClaimsInProgressMax) {
+    session_->report(Limit::claims);
     return asked.answer(std::unexpected(overloaded("a connection has at most " + std::to_string(kClaimsInProgressMax) +
                                                    " claims in progress; nothing is leased")));
   }

@@ -47,6 +47,7 @@ std::optional<std::span<char>> WsWire::read(std::span<char> buffer) {
   }
   tls::Stream::Code code;
   const std::size_t count = stream_.read_now(asio::buffer(buffer.data(), buffer.size()), code);
+  note_error(code);
   if (code && code != asio::error::would_block) { return std::nullopt; }
   // The end of an encrypted stream may have left the socket already.
   may_have_more_ = count == buffer.size() || (count > 0 && stream_.is_encrypted());
@@ -98,8 +99,13 @@ void WsWire::close() {
 std::size_t WsWire::write_now(std::string_view bytes) {
   tls::Stream::Code later;  // an error shows again when the rest is written
   const std::size_t count = stream_.write_now(asio::buffer(bytes), later);
+  note_error(later);
   count_sent(count);
   return count;
+}
+
+void WsWire::note_error(const tls::Stream::Code& code) {
+  if (code && code == asio::error::timed_out) { has_timed_out_ = true; }
 }
 
 void WsWire::count_sent(std::size_t bytes) {
@@ -159,6 +165,7 @@ void WsWire::write_when_ready() {
                              self->is_writing_ = false;
                              self->sent_ += count;
                              self->count_sent(count);
+                             self->note_error(code);
                              code ? self->close() : self->flush();
                              if (self->changed_) { self->changed_(); }
                            });

@@ -63,6 +63,8 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   [[nodiscard]] bool is_blocked() const { return is_writing_; }
   [[nodiscard]] bool is_finished() const { return is_finishing_ && chunks_.empty(); }
   [[nodiscard]] bool is_closed() const { return is_closed_; }
+  /// The kernel has given up a client that accepted nothing (TCP_USER_TIMEOUT).
+  [[nodiscard]] bool has_timed_out() const { return has_timed_out_; }
   /// When the socket last took bytes that had to wait, or when they began to wait.
   [[nodiscard]] Clock::time_point last_sent() const { return last_sent_; }
 
@@ -74,6 +76,7 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
 
   [[nodiscard]] std::size_t write_now(std::string_view bytes);
   void count_sent(std::size_t bytes);
+  void note_error(const tls::Stream::Code& code);
   void append(std::string_view frames, Content content);
   void flush_later();
   /// Writes until the queue is empty or the socket is full.
@@ -98,6 +101,7 @@ class WsWire : public std::enable_shared_from_this<WsWire> {
   bool is_finishing_ = false;
   bool is_sending_ = true;  ///< until end_sending()
   bool is_closed_ = false;
+  bool has_timed_out_ = false;
 };
 
 }  // namespace weir::broker::http

@@ -34,6 +34,9 @@ boost::asio::awaitable<Decision> sign_in(std::shared_ptr<Connection> connection,
     co_return std::unexpected(std::move(owner.error()));
   }
   connection->admit(*owner);
+  if (ClientSession& session = connection->session(); session.fair().seat() != Seat::normal) {
+    co_return std::unexpected(session.refuse_connection());
+  }
   co_return Decision();
 }
 

@@ -123,6 +123,7 @@ asio::awaitable<Claimed> serve_claim(const Claim& claim) {
     }
     const auto* const refused = std::get_if<wire::Refused>(&outcome);
     if (refused == nullptr) { co_return std::unexpected(Failure{.detail = "the node returned an unexpected answer"}); }
+    if (refused->kind == wire::RefusalKind::quota) { claim.claimant.session->report(Limit::groups, refused->detail); }
     if (refused->kind != wire::RefusalKind::no_group) { co_return std::unexpected(failure_of(*refused, Retry::safe)); }
     // A claim creates its group only when it arrives. A group that is removed while the claim waits stays removed.
     if (std::exchange(has_caught_up, true)) {

@@ -289,6 +289,13 @@ void ServiceMetrics::add_clients(MetricsText& out, std::size_t queued_bytes) con
   out.counter("weir_http_sent_bytes_total", "Bytes sent.", bytes_sent);
 }
 
+std::string limit_metrics(const LimitLog& limits) {
+  MetricsText out;
+  out.begin("weir_limits_reached_total", "counter", "Connections closed and requests refused, by limit.");
+  for (const LimitRow& row : limit_rows()) { out.sample(label("limit", row.name), limits.count(row.limit)); }
+  return out.take();
+}
+
 std::string group_metrics(const std::vector<GroupInfo>& groups, std::uint64_t now_ms) {
   MetricsText out;
   const auto add_gauge = [&](std::string_view name, std::string_view help, const auto& value) {

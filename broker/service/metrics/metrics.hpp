@@ -10,6 +10,7 @@
 #include "broker/core/ports/status.hpp"
 #include "broker/core/state/query/group_info.hpp"
 #include "broker/runtime/histogram.hpp"
+#include "broker/runtime/limit_log.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/metrics/busy_topics.hpp"
 #include "broker/service/metrics/metrics_text.hpp"
@@ -68,6 +69,8 @@ class ServiceMetrics {
   FineHistogram publish_times_;
 };
 
+/// A line for each limit, from 0 on: rate() does not see the first value of a counter that appears later.
+[[nodiscard]] std::string limit_metrics(const LimitLog& limits);
 /// The lines of these groups, as of `now_ms`.
 [[nodiscard]] std::string group_metrics(const std::vector<GroupInfo>& groups, std::uint64_t now_ms);
 

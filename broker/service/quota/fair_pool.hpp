@@ -91,6 +91,13 @@ class FairPool {
     of_client(client).fetch_sub(amount, std::memory_order_relaxed);
   }
 
+  /// Counts for `to` what was counted for `from`. The total, which all threads share, is not touched.
+  void transfer(ClientPlace from, ClientPlace to, std::size_t amount) {
+    if (amount == 0) { return; }
+    of_client(from).fetch_sub(amount, std::memory_order_relaxed);
+    of_client(to).fetch_add(amount, std::memory_order_relaxed);
+  }
+
   void set_room(std::size_t room) { room_.store(room, std::memory_order_relaxed); }
   [[nodiscard]] std::size_t room() const { return room_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t held() const { return held_.load(std::memory_order_relaxed); }
@@ -121,10 +128,7 @@ class PoolShare {
 
   /// Counts it all for this client from now on.
   void belongs_to(ClientPlace client) {
-    if (client == client_) { return; }
-    pool_.give_back(client_, held_);
-    client_ = client;
-    pool_.add(client_, held_);
+    if (client != client_) { pool_.transfer(std::exchange(client_, client), client, held_); }
   }
   [[nodiscard]] ClientPlace client() const { return client_; }
 

@@ -39,7 +39,7 @@ struct Demand {
 /// What a connection may ask for.
 enum class Seat : std::uint8_t {
   normal = 1,         ///< everything
-  health_checks = 2,  ///< it is beyond the limits, and may only ask whether this node is well
+  health_checks = 2,  ///< it is beyond the limits: one health check, or one request of an operator
   none = 3,
 };
 
@@ -54,6 +54,31 @@ inline constexpr std::size_t kHealthSeats = 32;
       std::max(open - std::min(open, connections_max), from_address - std::min(from_address, address_max));
   if (beyond == 0) { return Seat::normal; }
   return beyond <= kHealthSeats ? Seat::health_checks : Seat::none;
+}
+
+/// Whether a connection beyond its address's limit may stay until it has sent a token in a later message. Half of the
+/// connections for health checks remain free.
+[[nodiscard]] constexpr bool may_await_token(std::size_t open, std::size_t from_address, std::size_t connections_max) {
+  return open <= connections_max && seat_of(open, from_address + (kHealthSeats / 2), connections_max) != Seat::none;
+}
+
+enum class Rank : std::uint8_t { user = 1, admin = 2 };
+
+/// Whether a principal with `own` connections gets another, while `free` are left. Its quota is a multiple of what is
+/// left, so that it needs no count of principals: one alone gets nine tenths, and a new one always finds capacity. The
+/// last hundredth, up to kHealthSeats, is for admins.
+[[nodiscard]] constexpr bool grants_connection(Rank rank, std::size_t own, std::size_t free,
+                                               std::size_t connections_max) {
+  constexpr std::size_t kMultiple = 9;
+  const std::size_t reserved = rank == Rank::admin ? 0 : std::min(connections_max / 100, kHealthSeats);
+  return free > reserved && own < kMultiple * free;
+}
+
+/// Whether a principal with `own` connections must close one, because others have left only `free`. The multiple is
+/// twice that of its quota, so that connections do not open and close in turn.
+[[nodiscard]] constexpr bool exceeds_connection_quota(std::size_t own, std::size_t free) {
+  constexpr std::size_t kMultiple = 19;
+  return own > kMultiple * (free + 1);
 }
 
 }  // namespace weir::broker

@@ -61,6 +61,8 @@ class MemoryBudget {
   [[nodiscard]] FairPool& writes() { return writes_; }
   /// Open connections by their addresses. seat_of() limits them.
   [[nodiscard]] FairPool& connections() { return connections_; }
+  /// Those of them that have sent a token, by their principals. grants_connection() limits them.
+  [[nodiscard]] FairPool& authenticated() { return authenticated_; }
 
  private:
   /// By default, the queue for the log (limits.pending_bytes) is a quarter of this budget, up to 64 MiB. An eighth of
@@ -75,6 +77,7 @@ class MemoryBudget {
   FairPool memory_;  ///< its room is at most set_max_
   FairPool writes_;
   FairPool connections_{0};
+  FairPool authenticated_{0};
 };
 
 /// What one connection holds of the budget for the request that it is sending.

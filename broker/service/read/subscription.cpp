@@ -148,7 +148,7 @@ std::expected<std::unique_ptr<PoolShare>, Failure> reserve_memory(ClientSession&
   share->belongs_to(session.fair().place());
   const FairPool::Ruling ruling = share->take(idle_bytes(plan));
   if (ruling.admission == Admission::granted) { return share; }
-  Failure failure = refusal(ruling);
+  Failure failure = refusal(ruling).because_of(Limit::subscription_memory);
   failure.detail = ruling.admission == Admission::above_share
                        ? "this client's subscriptions have their share of this node's memory; end some of them"
                        : "this node has no memory left for subscriptions; use another node, or raise limits.memory";

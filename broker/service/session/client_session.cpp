@@ -12,6 +12,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/self_publish.hpp"
+#include "broker/service/quota/fair_refusal.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/write/event_merger.hpp"
 
@@ -35,6 +36,18 @@ struct ClearContainer {
 std::size_t quota_bytes(const WriteRequest& request) {
   const auto* events = std::get_if<wire::PublishView>(&request);
   return std::max(events == nullptr ? 0 : events->bytes().size(), kWriteBytesMin);
+}
+
+/// Which table is full if the cluster has no capacity for this write. The Kafka port reports its own.
+std::optional<Limit> table_of(const WriteRequest& request) {
+  if (const auto* const events = std::get_if<wire::PublishView>(&request)) {
+    return events->has_producers() ? std::nullopt : std::optional(Limit::ids);
+  }
+  if (std::holds_alternative<wire::IdClaim>(request)) { return Limit::ids; }
+  if (std::holds_alternative<wire::TopicChange>(request)) { return Limit::topic_settings; }
+  if (std::holds_alternative<wire::GroupChange>(request)) { return Limit::groups; }
+  if (std::holds_alternative<wire::TokenChange>(request)) { return Limit::tokens; }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -64,6 +77,32 @@ ConnectionInfo ClientSession::describe(std::string_view protocol, std::uint64_t 
 void ClientSession::report(Limit limit, std::string_view detail) {
   const std::string_view by = visitor_.was_admitted() && caller() ? caller()->name : std::string_view();
   thread_->server().config.limit_log->report(limit, {.from = address_text(address()), .by = by, .detail = detail});
+}
+
+void ClientSession::report(const Failure& failure) {
+  if (failure.limit) { report(*failure.limit, failure.detail); }
+}
+
+void ClientSession::report(const wire::Refused& refused, Limit table) {
+  if (refused.kind == wire::RefusalKind::quota) {
+    report(refused.names_no_event ? Limit::schedule : table, refused.detail);
+  } else if (refused.kind == wire::RefusalKind::quota_exceeded) {
+    report(Limit::quota, refused.detail);
+  } else if (refused.kind == wire::RefusalKind::too_large) {
+    report(Limit::request_size, refused.detail);
+  }
+}
+
+Failure ClientSession::refuse_connection() {
+  thread_->metrics().connections_refused.fetch_add(1, std::memory_order_relaxed);
+  report(Limit::connections, fair_.connection_counts());
+  return too_many_connections();
+}
+
+bool ClientSession::must_yield() {
+  if (!fair_.yield_connection()) { return false; }
+  report(Limit::connection_share, fair_.connection_counts());
+  return true;
 }
 
 void ClientSession::write(WriteContent content, WriteOptions options, Done done) {
@@ -103,7 +142,8 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
     fail(std::move(admitted.error()), std::move(done));
     return;
   }
-  merger_->publish(event, options, holding_quota(std::max(unencoded_bytes(event), kWriteBytesMin), std::move(done)));
+  const std::size_t bytes = std::max(unencoded_bytes(event), kWriteBytesMin);
+  merger_->publish(event, options, holding_quota(bytes, Limit::ids, std::move(done)));
 }
 
 void ClientSession::write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done) {
@@ -190,7 +230,7 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
     fail(std::move(admitted.error()), std::move(done));
     return;
   }
-  auto counted = holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, std::move(done));
+  auto counted = holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, table_of(request), std::move(done));
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events != nullptr && events->has_producers()) {
     if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }
@@ -202,15 +242,18 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
   }
 }
 
-PublishLane::Done ClientSession::holding_quota(std::size_t bytes, Done done) {
+PublishLane::Done ClientSession::holding_quota(std::size_t bytes, std::optional<Limit> table, Done done) {
   window_.sent(bytes);
   fair_.begin_write(bytes);
-  return [weak = weak_from_this(), bytes, sent_at = SteadyClock::now(),
+  return [weak = weak_from_this(), bytes, table, sent_at = SteadyClock::now(),
           done = std::move(done)](wire::Outcome outcome) mutable {
     if (const auto self = weak.lock()) {
       --self->in_flight_;
       self->window_.answered(bytes, sent_at, SteadyClock::now());
       self->fair_.end_write(bytes);
+      if (const auto* refused = std::get_if<wire::Refused>(&outcome); refused != nullptr && table) {
+        self->report(*refused, *table);
+      }
     }
     done(std::move(outcome));
   };

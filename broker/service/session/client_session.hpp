@@ -49,6 +49,12 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] ConnectionInfo describe(std::string_view protocol, std::uint64_t queued_bytes) const;
   /// Counts and logs that this client has reached a limit.
   void report(Limit limit, std::string_view detail = {});
+  /// The same, if a limit has caused this refusal. write() itself reports the limits of the cluster's tables.
+  void report(const Failure& failure);
+  /// Reports that the connection is beyond the limits (FairClient::seat()), and returns what the client is told.
+  Failure refuse_connection();
+  /// Call it at each tick. True, once: the connection must close, because other principals need its capacity.
+  [[nodiscard]] bool must_yield();
 
   /// Authenticates the principal, authorizes the write, takes its quota, and hands it to the lane. Writes reach the log
   /// in the order of the calls; record batches do so even while the leader changes. `done` runs later, and need not
@@ -129,8 +135,10 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] Throttle& throttle() { return thread_->server().throttle; }
   [[nodiscard]] bool must_defer() const;
   [[nodiscard]] bool merges(const wire::EventView& event);
-  /// Takes the quota of a write, and returns what gives it back before it calls `done`.
-  [[nodiscard]] PublishLane::Done holding_quota(std::size_t bytes, Done done);
+  /// Takes the quota of a write, and returns what gives it back before it calls `done`. `table`: the limit that is
+  /// reported if the cluster has no capacity for the write.
+  [[nodiscard]] PublishLane::Done holding_quota(std::size_t bytes, std::optional<Limit> table, Done done);
+  void report(const wire::Refused& refused, Limit table);
   void fail(Failure failure, Done done);
 
   // In client_restrictions.cpp:

@@ -20,12 +20,19 @@ class FairClient {
   /// Counts the connection for its address until this object is destroyed. `server` outlives it.
   FairClient(ServiceState& server, const boost::asio::ip::tcp::socket& socket);
 
+  /// Follows from the address at first, and changes with serves() and yield_connection().
   [[nodiscard]] Seat seat() const { return seat_; }
+  /// Whether the connection may go on until its client has sent a token, which may then give it a normal seat.
+  [[nodiscard]] bool may_sign_in() const { return seat_ == Seat::normal || may_await_token_; }
+  /// True, once, if its principal has too many connections while others need them. It then has no seat.
+  [[nodiscard]] bool yield_connection();
+  /// For the log.
+  [[nodiscard]] std::string connection_counts() const;
   /// How long the headers of the first request may take.
   [[nodiscard]] std::uint32_t header_timeout_ms() const;
 
   /// From now on, writes are counted for the owner of the token, or for the address if there is none. An address that a
-  /// proxy names is not looked at, as anybody could name one.
+  /// proxy names is not looked at, as anybody could name one. A new owner's quota of connections decides seat().
   void serves(const Caller& caller);
   [[nodiscard]] ClientPlace place() const { return writes_.client(); }
 
@@ -43,12 +50,17 @@ class FairClient {
 
  private:
   [[nodiscard]] FairPool::Ruling rule() const { return server_.budget.writes().admit(place()); }
+  void take_seat(const Caller& caller);
+  /// What is left of `limits.connections` beside `taken`.
+  [[nodiscard]] std::size_t free_beside(std::size_t taken) const;
 
   ServiceState& server_;
   const ClientPlace address_;
   PoolShare connection_;
+  PoolShare authenticated_;  ///< holds 1 while the connection counts for a principal
   PoolShare writes_;
   Seat seat_ = Seat::normal;
+  bool may_await_token_ = false;
   std::chrono::steady_clock::time_point expected_;  ///< when a refused client was told to come back
 };
 

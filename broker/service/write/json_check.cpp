@@ -238,6 +238,9 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
   if (ec == boost::json::error::incomplete) {
     return JsonFault{JsonFaultKind::cut, text.empty() ? "not JSON: it is empty" : "not JSON: it ends inside a value"};
   }
+  if (ec == boost::json::error::too_deep) {
+    return JsonFault{JsonFaultKind::malformed, "not JSON " + at + ": too deep"};
+  }
   const std::string_view rest = text.substr(size);
   if (!ec) {
     const std::string_view what = std::string_view("{[\"").contains(rest.front()) ? "a second value" : "something";
