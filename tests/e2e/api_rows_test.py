@@ -30,8 +30,11 @@ CONTRACTS = {}  # by the part of api_rows.txt that has run
 
 
 def rows_of_the_page():
-    """(heading, row) of each row of each table, but for the list of pages under the first heading."""
+    """(heading, row) of each row of each table, but for the list of pages under the first heading, and for the names
+    of limits, which manual_test.py compares with the broker's table."""
     for text in re.split(r"^#+ ", PAGE, flags=re.M)[2:]:
+        if text.startswith("When a limit is reached\n"):
+            continue
         for table in re.findall(r"(?:^\|.*\n)+", text, re.M):
             for row in table.splitlines()[2:]:
                 yield text.partition("\n")[0], row

@@ -70,6 +70,19 @@ class Manual(unittest.TestCase):
         reasons = {cell.strip("`") for cell in table("guides/monitoring.md") if re.fullmatch(r"`[a-z-]+`", cell)}
         self.assertEqual(reasons, set(re.findall(r'not_ready\w*\("([a-z-]+)"', code)))
 
+    def test_each_limit_is_in_the_manual_with_its_bound_and_is_reported_somewhere(self):
+        code = sources()
+        rows = re.findall(r'\{Limit::(\w+),\s+"(\w+)",\s+"([^"]+)"', code)
+        page = (DOCS / "api/limits.md").read_text().partition("## When a limit is reached")[2]
+        listed = re.findall(r"^\| `(\w+)` \| (.*?) \|", page, re.M)
+        self.assertCountEqual([name for name, _ in listed], [name for _, name, _ in rows])
+        for value, name, bound in rows:
+            self.assertEqual(value, name)
+            self.assertIn(bound, dict(listed)[name].replace("`", ""), name)
+            self.assertGreater(len(re.findall(rf"Limit::{name}\b", code)), 1, f"nothing reports {name}")
+            for setting in re.findall(r"[a-z]+\.[a-z_]+", bound):
+                self.assertIn(f"### `{setting}`", (DOCS / "configuration.md").read_text())
+
     def test_the_page_says_what_each_alert_asks_of_people(self):
         alerts = re.findall(r"- alert: (\w+)", (ROOT / "docker/prometheus/alerts.yml").read_text())
         self.assertEqual([cell.strip("`") for cell in table("guides/monitoring.md") if "Weir" in cell], alerts)
