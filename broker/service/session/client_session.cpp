@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -38,16 +39,21 @@ std::size_t quota_bytes(const WriteRequest& request) {
   return std::max(events == nullptr ? 0 : events->bytes().size(), kWriteBytesMin);
 }
 
-/// Which table is full if the cluster has no capacity for this write. The Kafka port reports its own.
+/// Which table is full if the cluster has no capacity for this write. The Kafka port reports its groups and
+/// transactions.
 std::optional<Limit> table_of(const WriteRequest& request) {
   if (const auto* const events = std::get_if<wire::PublishView>(&request)) {
-    return events->has_producers() ? std::nullopt : std::optional(Limit::ids);
+    return !events->topics().empty() && events->topics().front() == kStagingTopic ? Limit::kafka_transactions
+                                                                                  : Limit::ids;
   }
   if (std::holds_alternative<wire::IdClaim>(request)) { return Limit::ids; }
   if (std::holds_alternative<wire::TopicChange>(request)) { return Limit::topic_settings; }
   if (std::holds_alternative<wire::GroupChange>(request)) { return Limit::groups; }
   if (std::holds_alternative<wire::TokenChange>(request)) { return Limit::tokens; }
-  return std::nullopt;
+  const wire::KafkaAction action = std::get<wire::KafkaChange>(request).action;
+  const bool is_of_topic = action == wire::KafkaAction::configure || action == wire::KafkaAction::truncate ||
+                           action == wire::KafkaAction::open_topic;
+  return is_of_topic ? std::optional(Limit::topic_settings) : std::nullopt;
 }
 
 }  // namespace
@@ -87,7 +93,7 @@ void ClientSession::report(const wire::Refused& refused, Limit table) {
   if (refused.kind == wire::RefusalKind::quota) {
     report(refused.names_no_event ? Limit::schedule : table, refused.detail);
   } else if (refused.kind == wire::RefusalKind::quota_exceeded) {
-    report(Limit::quota, refused.detail);
+    report(table == Limit::kafka_transactions ? table : Limit::quota, refused.detail);
   } else if (refused.kind == wire::RefusalKind::too_large) {
     report(Limit::request_size, refused.detail);
   }
