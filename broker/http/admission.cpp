@@ -78,7 +78,9 @@ bool has_capacity_for(Connection& connection, const Request& request, const Rout
   const FairClient& fair = connection.fair();
   if (fair.seat() == Seat::normal || route.is(kHealthCheck)) { return true; }
   if (!request.caller) {
-    return transport == Transport::websocket && fair.may_sign_in() && connection.thread().credentials().are_needed();
+    // What a browser asks before it sends its token: a preflight, the console's files, a session or a WebSocket.
+    const bool precedes_token = transport == Transport::websocket || route.needs == Needs::nothing;
+    return precedes_token && fair.may_sign_in() && connection.thread().credentials().are_needed();
   }
   if (route.is(kUpgrades | kStoresEvents | kReturnsEvents | kEndless)) { return false; }
   return route.needs == Needs::metrics || route.needs == Needs::revoke || allows(request.caller, wire::Verb::admin, {});

@@ -211,6 +211,7 @@ TEST_F(BehindAProxy, OneUserGetsNineTenthsAndOthersTheRest) {
   EXPECT_EQ(ask(broker, "GET /v1/topics").status, 503U);
   EXPECT_EQ(ask(broker, "GET /v1/topics", bearer("bob")).status, 200U);
   EXPECT_EQ(ask(broker, "GET /v1/connections", bearer("ops")).status, 200U);
+  EXPECT_EQ(ask(broker, "GET /ui/").status, 200U) << "the console is loaded without a token";
   EXPECT_TRUE(opens("bob"));
 }
 
