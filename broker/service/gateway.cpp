@@ -246,9 +246,8 @@ asio::awaitable<std::optional<KafkaGroupInfo>> Gateway::kafka_group(std::string 
       core_, [&node = node_, name = std::move(name), lags] { return node.kafka_group(name, lags); });
 }
 
-asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups(Lags lags, std::size_t count_max) {
+asio::awaitable<std::vector<KafkaGroupInfo>> Gateway::kafka_groups(KafkaGroupQuery query) {
   std::vector<KafkaGroupInfo> all;
-  KafkaGroupQuery query{.lags = lags, .count_max = count_max};
   do {
     auto look = [&node = node_, query] { return node.kafka_groups(query); };
     KafkaGroupPage page = co_await hop<KafkaGroupPage>(core_, std::move(look));

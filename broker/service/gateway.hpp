@@ -107,7 +107,7 @@ class Gateway {
                                                                            std::size_t count_max);
   boost::asio::awaitable<std::optional<KafkaGroupInfo>> kafka_group(std::string name, Lags lags);
   /// The first ones in order of name.
-  boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups(Lags lags, std::size_t count_max = SIZE_MAX);
+  boost::asio::awaitable<std::vector<KafkaGroupInfo>> kafka_groups(KafkaGroupQuery query);
   /// Takes no turn of the core strand.
   [[nodiscard]] StampClock::Reading stamps() const { return node_.stamps().read(); }
   boost::asio::awaitable<std::optional<TransactionInfo>> transaction(std::string id);

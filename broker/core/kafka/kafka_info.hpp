@@ -95,6 +95,7 @@ struct KafkaGroupQuery {
   Lags lags = Lags::omitted;
   std::size_t count_max = SIZE_MAX;
   std::string from = {};
+  std::function<bool(std::string_view name)> includes = nullptr;  ///< runs on the core strand; null = all
 };
 
 /// One page. Ask again from `next` unless that is empty.

@@ -181,6 +181,10 @@ KafkaGroupPage list_kafka_groups(const StateView& state, const Coordinator& coor
       page.next = group->first;
       break;
     }
+    if (query.includes && !query.includes(group->first)) {
+      --looks;
+      continue;
+    }
     page.groups.push_back(outline_group(coordinator, group->first, group->second.generation));
     KafkaGroupInfo& listed = page.groups.back();
     if (query.lags == Lags::computed) { add_lags(state, listed, group->second.generation); }

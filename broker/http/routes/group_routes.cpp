@@ -169,9 +169,8 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
     return allows(caller, wire::Verb::group, name);
   }};
   const auto groups = co_await thread->gateway().groups(visible);
-  auto kafka_groups = co_await thread->gateway().kafka_groups(Lags::computed);
-  const auto is_hidden = [&](const auto& group) { return !allows(request->caller, wire::Verb::group, group.name); };
-  std::erase_if(kafka_groups, is_hidden);
+  const KafkaGroupQuery visible_of_kafka{.lags = Lags::computed, .includes = visible.includes};
+  const auto kafka_groups = co_await thread->gateway().kafka_groups(visible_of_kafka);
   const auto status = co_await thread->status();
   co_return json_response(groups_json(groups, kafka_groups, status->epoch));
 }

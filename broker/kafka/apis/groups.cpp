@@ -321,7 +321,8 @@ Served serve(Call call, ListGroupsRequest request) {
   const NodeStatus status = co_await call.gateway().status();
   if (!is_current) { response.error = Error::coordinator_not_available; }
   if (!is_current || status.role != raft::Role::leader) { co_return call.respond(response); }
-  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups(Lags::omitted);
+  const KafkaGroupQuery without_lags{.lags = Lags::omitted};
+  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups(without_lags);
   std::ranges::sort(request.states);
   for (KafkaGroupInfo& group : groups) {
     std::string state(to_string(group.phase));

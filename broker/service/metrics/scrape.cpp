@@ -77,7 +77,8 @@ boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetr
   const Counters counters = co_await gateway->counters();
   const GroupQuery first_groups{.count_max = kGroupsInMetrics, .looks_max = kLooksForMetrics};
   const auto groups = co_await gateway->groups(first_groups);
-  const auto kafka_groups = co_await gateway->kafka_groups(Lags::computed, kGroupsInMetrics);
+  const KafkaGroupQuery first_of_kafka{.lags = Lags::computed, .count_max = kGroupsInMetrics};
+  const auto kafka_groups = co_await gateway->kafka_groups(first_of_kafka);
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }
   const Scrape scrape{.status = status, .counters = counters, .shell = shell, .topics = std::move(topics)};

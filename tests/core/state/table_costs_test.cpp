@@ -310,6 +310,12 @@ TEST(TableCosts, OfAListOfGroupsAreSpreadOverTurnsAndLeaveOutHiddenOnes) {
   on.node->groups({.includes = [](std::string_view name) { return name == "g99"; }}, keep);
   ASSERT_EQ(found.size(), 1U) << "in one turn";
   EXPECT_EQ(found.front().name, "g99");
+  for (const char* name : {"k1", "k2"}) {
+    accepted(on, wire::KafkaChange{.action = wire::KafkaAction::commit, .name = name, .offsets = {{"t"}}});
+  }
+  const KafkaGroupPage page = on.node->kafka_groups({.includes = [](std::string_view name) { return name == "k2"; }});
+  ASSERT_EQ(page.groups.size(), 1U);
+  EXPECT_EQ(page.groups.front().name, "k2");
 }
 
 /// Only the leader's own entries change the table of packs, so it is measured without a node.
