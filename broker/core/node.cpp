@@ -68,7 +68,7 @@ void Node::refused(raft::NodeId by, const wire::Welcome& answer) {
 }
 
 void Node::peer_up(const wire::Hello& peer) {
-  const bool was_connected = parts_->roster.connected().contains(wire::node_id(peer.node));
+  const bool was_connected = parts_->roster.hello_of(wire::node_id(peer.node)) != nullptr;
   parts_->roster.up(peer);
   if (!was_connected && parts_->life.observer()) { parts_->life.observer()->peer_is(peer.node, PeerLink::up); }
   parts_->levels.look_again();
@@ -77,9 +77,9 @@ void Node::peer_up(const wire::Hello& peer) {
 }
 
 void Node::peer_down(raft::NodeId peer) {
-  if (const auto connected = parts_->roster.connected().find(peer); connected != parts_->roster.connected().end()) {
-    parts_->formation.peer_down(connected->second.node);
-    if (const auto& observer = parts_->life.observer()) { observer->peer_is(connected->second.node, PeerLink::down); }
+  if (const wire::Hello* hello = parts_->roster.hello_of(peer)) {
+    parts_->formation.peer_down(hello->node);
+    if (const auto& observer = parts_->life.observer()) { observer->peer_is(hello->node, PeerLink::down); }
     parts_->roster.down(peer);
   }
   parts_->writes.peer_down(peer);
@@ -135,7 +135,7 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, const wire::MemberCh
 }
 
 void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message message) {
-  if (!parts_->roster.may_receive(peer, life, message)) {
+  if (!may_receive(parts_->roster.table(), parts_->roster.local(), peer, life, message)) {
     ++counters_.messages_refused;
     return;
   }

@@ -235,7 +235,7 @@ void Node::configuration_adopted(raft::Index index) {
 void Node::members_changed() {
   parts_->levels.look_again();
   parts_->keep_as_others_would();
-  parts_->roster.reach_all();
+  parts_->roster.dial();
   parts_->formation.help_all();
   if (parts_->life.phase() == (parts_->members.include_self() ? Phase::waiting : Phase::running)) {
     parts_->changes.take_part();

@@ -144,7 +144,7 @@ OwnWrite Node::Parts::own_write(Node& node) {
 Replica::Hooks Node::Parts::replica_hooks(Node& node) {
   return {
       .woken = [&node] { node.settle_all(); },
-      .may_send = [this](const raft::Message& message) { return roster.may_send(message); },
+      .may_send = [this](const raft::Message& message) { return may_send(roster.table(), roster.local(), message); },
       .stamp = [this](raft::Message& message) { agreement.stamp(message); },
       .before_install = [this](std::move_only_function<void()> install) { checkpoints.when_idle(std::move(install)); },
       .installing =

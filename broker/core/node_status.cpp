@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "broker/core/kafka/transaction_listings.hpp"
+#include "broker/core/members/peer_advice.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -60,8 +61,10 @@ NodeStatus Node::status() const {
   status.warnings.other_clusters = parts_->formation.other_clusters().warnings();
   status.warnings.settings = parts_->chores.settings.warnings();
   status.warnings.durability = parts_->chores.settings.durability_warnings();
-  status.contact.missing_because = parts_->roster.no_leader_because();
-  status.warnings.plain_peers = parts_->roster.plain_peers();
+  const Roster& roster = parts_->roster;
+  const auto dial_errors = [&] { return dial_errors_text(roster.network().unreached(), parts_->members); };
+  status.contact.missing_because = no_leader_text(roster.table(), roster.local());
+  status.warnings.plain_peers = roster.network().plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {
     status.disk = "the disk is full: this node takes no more events until there is room";
   } else if (parts_->replica.has_begun() && parts_->replica.disk_is_stalled()) {
@@ -71,7 +74,7 @@ NodeStatus Node::status() const {
   status.warnings.is_erasure_late_for_backup = parts_->packing.erasure().is_late_for_backup();
   std::ranges::copy(parts_->packing.healing().without_copy(), std::back_inserter(status.warnings.damaged_packs));
   status.bucket = parts_->tiering.status();
-  if (status.phase == Phase::forming) { append(status.why, parts_->roster.dialled_in_vain_text()); }
+  if (status.phase == Phase::forming) { append(status.why, dial_errors()); }
   if (!parts_->replica.has_begun()) { return status; }
   const raft::Raft& raft = parts_->replica.raft();
   status.epoch = parts_->members.epoch();
@@ -83,7 +86,7 @@ NodeStatus Node::status() const {
     const std::string unreached = parts_->roster.unreached_text();
     status.contact.missing_because = unreached.substr(std::min(unreached.size(), std::string_view("; ").size()));
   }
-  if (!status.leader) { append(status.contact.missing_because, parts_->roster.dialled_in_vain_text()); }
+  if (!status.leader) { append(status.contact.missing_because, dial_errors()); }
   status.commit_index = raft.commit_index();
   status.first_index = disk_.first_index();
   status.last_index = raft.last_index();
@@ -109,14 +112,14 @@ MemberStatus Node::member_status(const wire::Member& member) const {
                       .healthy = std::nullopt,
                       .why = {},
                       .readiness = parts_->chores.readiness.of(member.node)};
-  const auto connected = parts_->roster.connected().find(member.node);
-  if (connected != parts_->roster.connected().end() && connected->second.incarnation == member.incarnation) {
-    status.http_address = connected->second.http_address;
-    status.raft_address = connected->second.raft_address;
-    status.http_listen = connected->second.http_listen;
-    status.kafka_address = connected->second.kafka_address;
+  const wire::Hello* connected = parts_->roster.hello_of(member.node);
+  if (connected != nullptr && connected->incarnation == member.incarnation) {
+    status.http_address = connected->http_address;
+    status.raft_address = connected->raft_address;
+    status.http_listen = connected->http_listen;
+    status.kafka_address = connected->kafka_address;
   }
-  if (member.node != parts_->self.id()) { status.connected = connected != parts_->roster.connected().end(); }
+  if (member.node != parts_->self.id()) { status.connected = connected != nullptr; }
   if (member.node == parts_->self.id()) {
     status.role = raft.role();
     status.snapshot = raft.snapshot_progress();
@@ -128,7 +131,7 @@ MemberStatus Node::member_status(const wire::Member& member) const {
   }
   if (const auto* damaged = parts_->agreement.why_damaged(member.node)) {
     status.why = *damaged;
-  } else if (const auto* why = parts_->roster.why_older_copy(member)) {
+  } else if (const auto* why = why_older_copy(parts_->roster.table(), member)) {
     status.why = "it came back with an older copy of its data: " + *why;
   } else if (const auto other = parts_->formation.other_clusters().cluster_in_place_of(member.node); !other.empty()) {
     status.is_foreign = true;

@@ -100,8 +100,7 @@ void Node::Parts::list_member_tasks(Node& node) {
   tasks.add([this] { chores.settings.compare(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add([this] { keep_as_others_would(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add(levels, kEvery200Ms, DependsOn::nothing);
-  tasks.add([this] { roster.check_members(); }, kEvery200Ms, DependsOn::nothing);
-  tasks.add([this] { roster.warn_of_lost_majority(); }, kEvery200Ms, DependsOn::nothing);
+  tasks.add([this] { roster.poll(); }, kEvery200Ms, DependsOn::nothing);
   tasks.add(changes, kEvery200Ms, DependsOn::log);
   tasks.add(agreement, kEvery200Ms, DependsOn::log);
   tasks.add([this] { chores.readiness.tick(); }, kEveryTick, DependsOn::log);

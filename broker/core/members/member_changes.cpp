@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/core/consensus/configuration.hpp"
+#include "broker/core/members/dialling.hpp"
 
 namespace weir::broker {
 namespace {
@@ -52,8 +53,12 @@ bool MemberChanges::change(const MemberChange& change, std::uint32_t timeout_ms,
   // Entries of earlier leaders that are not applied yet may raise the level. Until they are, the new member must know
   // everything that this node knows.
   const bool knows_level = replica_.is_in_own_term(state_.applied_index());
-  auto next = changed(members_.config(), change, roster_.latest_hello(wire::node_id(change.node)),
-                      roster_.members_without_data(), knows_level ? levels_.next() : self_.config().level_known);
+  // The connected process may be gone already, and the next one, on another data folder, may have been refused since.
+  const PeerRow& row = row_of(roster_.table(), wire::node_id(change.node));
+  const std::optional<wire::Hello>& hello = row.stranger ? row.stranger : row.hello;
+  auto next = changed(members_.config(), change, hello ? &*hello : nullptr,
+                      members_without_data(roster_.table(), roster_.local()),
+                      knows_level ? levels_.next() : self_.config().level_known);
   const bool changes_voters = change.action == MemberAction::remove || change.action == MemberAction::promote;
   if (auto defect = next && changes_voters && !change.is_forced ? defect_of_quorum(*next, reachable()) : std::nullopt) {
     next = std::unexpected(*std::move(defect));
@@ -174,16 +179,16 @@ std::optional<wire::ConfigEntry> MemberChanges::next_change() const {
   }
   std::set<raft::NodeId> older_copies;
   for (const auto& member : members_.all()) {
-    if (roster_.why_older_copy(member) != nullptr) { older_copies.insert(member.node); }
+    if (why_older_copy(roster_.table(), member) != nullptr) { older_copies.insert(member.node); }
   }
   return next_step(members_.config(), self_.id(), roster_.connected(), caught_up, older_copies);
 }
 
 void MemberChanges::tick() {
   if (!replica_.leads() || pending_) { return; }
-  const auto next = with_own_address().or_else([this] { return roster_.with_moved_member(); }).or_else([this] {
-    return next_change();
-  });
+  auto next = with_own_address();
+  if (!next) { next = with_moved_member(roster_.table(), roster_.local(), roster_.network()); }
+  if (!next) { next = next_change(); }
   if (next) {
     // Refused while another change is under way. The next tick() tries again.
     [[maybe_unused]] const auto proposed = replica_.change_membership(to_proposal(*next, self_.identity()));

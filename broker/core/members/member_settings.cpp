@@ -28,7 +28,7 @@ namespace {
 }  // namespace
 
 const wire::Hello* MemberSettings::hello_of(const wire::Member& member) const {
-  return roster_.is_current(member.node) ? &roster_.connected().at(member.node) : nullptr;
+  return roster_.is_current(member.node) ? roster_.hello_of(member.node) : nullptr;
 }
 
 std::vector<std::string> MemberSettings::differences() const {

@@ -22,11 +22,10 @@ void OtherClusters::describe_cluster(wire::Hello& own) const {
   if (!replica_.has_begun() || members_.config().cluster_id != self_.cluster_id()) { return; }
   const raft::Raft& raft = replica_.raft();
   // A learner never campaigns, so it may remember a leader that is long gone.
-  own.has_leader = replica_.leads() || roster_.connected().contains(raft.leader());
+  own.has_leader = replica_.leads() || roster_.hello_of(raft.leader()) != nullptr;
   if (raft.configuration_index() > raft.commit_index()) { return; }
   for (const wire::Member& member : members_.all()) {
-    const auto peer = roster_.connected().find(member.node);
-    const bool is_present = peer != roster_.connected().end() && peer->second.cluster_id == self_.cluster_id();
+    const bool is_present = shares_cluster(row_of(roster_.table(), member.node), roster_.local());
     if (member.node != self_.id() && !is_present) { own.missing_members.push_back(member.name); }
   }
 }
@@ -50,8 +49,8 @@ void OtherClusters::reached(raft::NodeId dialled, const wire::Hello& callee) {
   const bool is_listed =
       wire::node_id(callee.node) == dialled && std::ranges::count(self_.config().members, callee.node) > 0;
   // One that called while this node was still empty was accepted. It stays connected, and does not call again.
-  const auto caller = roster_.connected().find(dialled);
-  const bool has_called = caller != roster_.connected().end() && caller->second.cluster_id == callee.cluster_id;
+  const wire::Hello* caller = roster_.hello_of(dialled);
+  const bool has_called = caller != nullptr && caller->cluster_id == callee.cluster_id;
   Evidence evidence = is_listed && callee.has_leader ? Evidence::listed_rival : Evidence::weak;
   if (has_called && claims_self(callee)) { evidence = Evidence::claiming_rival; }
   record(callee, evidence, dialled);

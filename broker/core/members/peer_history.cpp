@@ -4,8 +4,6 @@
 #include <utility>
 #include <variant>
 
-#include "wire/config_entry.hpp"
-
 namespace weir::broker {
 namespace {
 
@@ -20,11 +18,11 @@ namespace {
 
 }  // namespace
 
-void PeerHistory::heard(raft::NodeId peer, const PeerLife& life, const raft::Message& message) {
+void PeerHistory::heard(const PeerLife& life, const raft::Message& message) {
   if (!shows_term(message)) { return; }
   const auto* reply = std::get_if<raft::AppendEntriesReply>(&message.body);
   const bool acknowledges = reply != nullptr && reply->answer == raft::AppendAnswer::matched;
-  add({.node = peer,
+  add({.node = message.from,
        .incarnation = life.incarnation,
        .boot_nonce = life.boot_nonce,
        .term = message.term,
@@ -32,28 +30,27 @@ void PeerHistory::heard(raft::NodeId peer, const PeerLife& life, const raft::Mes
 }
 
 void PeerHistory::add(const wire::MemberAck& ack) {
-  Peer& known = peers_[ack.node];
-  if (known.incarnation != ack.incarnation) { known = {.incarnation = ack.incarnation}; }
+  if (!known_ || known_->incarnation != ack.incarnation) { known_ = Directory{.incarnation = ack.incarnation}; }
+  Directory& known = *known_;
   Process& process = known.first.boot_nonce == ack.boot_nonce ? known.first : known.second;
   const Shown shown{.term = ack.term, .index = ack.index};
   if (shown > process.shown) { process = {.boot_nonce = ack.boot_nonce, .shown = shown}; }
   if (known.second.shown > known.first.shown) { std::swap(known.first, known.second); }
 }
 
-std::optional<wire::MemberAck> PeerHistory::most(raft::NodeId peer, std::uint64_t incarnation) const {
-  const auto place = peers_.find(peer);
-  if (place == peers_.end() || place->second.incarnation != incarnation) { return std::nullopt; }
-  const auto& [boot_nonce, shown] = place->second.first;
-  return wire::MemberAck{
-      .node = peer, .incarnation = incarnation, .boot_nonce = boot_nonce, .term = shown.term, .index = shown.index};
+std::optional<wire::MemberAck> PeerHistory::most(const wire::Member& member) const {
+  if (!known_ || known_->incarnation != member.incarnation) { return std::nullopt; }
+  const auto& [boot_nonce, shown] = known_->first;
+  return wire::MemberAck{.node = member.node,
+                         .incarnation = member.incarnation,
+                         .boot_nonce = boot_nonce,
+                         .term = shown.term,
+                         .index = shown.index};
 }
 
 std::optional<std::string> PeerHistory::contradiction(const wire::Hello& hello) const {
-  const auto place = peers_.find(wire::node_id(hello.node));
-  if (place == peers_.end() || place->second.incarnation != hello.incarnation || hello.cluster_id.empty()) {
-    return std::nullopt;
-  }
-  const Peer& known = place->second;
+  if (!known_ || known_->incarnation != hello.incarnation || hello.cluster_id.empty()) { return std::nullopt; }
+  const Directory& known = *known_;
   const Shown shown = known.first.boot_nonce == hello.boot_nonce ? known.second.shown : known.first.shown;
   if (hello.started_term < shown.term) {
     return "it began with term " + std::to_string(hello.started_term.value) + " and had shown term " +

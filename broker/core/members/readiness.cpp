@@ -1,5 +1,7 @@
 #include "broker/core/members/readiness.hpp"
 
+#include "broker/core/members/copy_checks.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -62,8 +64,8 @@ wire::Readiness Readiness::own() const {
 void Readiness::report() {
   std::erase_if(reports_, [this](const auto& each) { return watch_.now_ms() - each.second.heard_ms > kReportLastsMs; });
   const wire::MemberCheck check{wire::ReadyReport{own()}};
-  for (const auto& [peer, hello] : node_.roster.connected()) {
-    if (node_.roster.is_current(peer) && node_.roster.takes_checks(hello)) {
+  for (const auto& [peer, row] : node_.roster.table()) {
+    if (node_.roster.is_current(peer) && takes_checks(node_.self, *row.hello)) {
       static_cast<void>(node_.network.send(peer, check));
     }
   }
@@ -76,7 +78,7 @@ void Readiness::hear(raft::NodeId peer, const wire::ReadyReport& report) {
 std::optional<wire::Readiness> Readiness::of(raft::NodeId member) const {
   if (member == node_.self.id()) { return own(); }
   if (!node_.roster.is_current(member)) { return wire::Readiness::unready; }
-  if (!node_.roster.takes_checks(node_.roster.connected().at(member))) { return std::nullopt; }
+  if (!takes_checks(node_.self, *node_.roster.hello_of(member))) { return std::nullopt; }
   const auto report = reports_.find(member);
   return report == reports_.end() ? wire::Readiness::unready : report->second.readiness;
 }

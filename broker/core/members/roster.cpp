@@ -2,197 +2,140 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
-#include "broker/core/consensus/configuration.hpp"
-#include "broker/core/members/quarantine.hpp"
+#include "broker/core/members/copy_checks.hpp"
+#include "broker/core/members/dialling.hpp"
+#include "broker/core/members/handshakes.hpp"
+#include "broker/core/members/peer_advice.hpp"
+#include "raft/check.hpp"
 
 namespace weir::broker {
-namespace {
 
-/// How many peers may be connected, members or not, before strangers are no longer allowed to wait here.
-constexpr std::size_t kStrangersMax = 64;
-
-[[nodiscard]] bool is_life_of(const wire::Member& member, std::uint64_t incarnation) {
-  return member.incarnation == incarnation;
+std::expected<void, std::string> Roster::judge(const wire::Hello& callee) {
+  HelloDecision decision = on_callee(checked(), local(), callee);
+  perform(decision.effects);
+  if (decision.refusal.empty()) { return {}; }
+  return std::unexpected(std::move(decision.refusal));
 }
 
-}  // namespace
-
-std::expected<void, std::string> Roster::judge(const wire::Hello& hello) {
-  if (hello.version_min > wire::kProtocolVersion || hello.version_max < wire::kProtocolVersion) {
-    return std::unexpected("protocol versions " + std::to_string(hello.version_min) + "-" +
-                           std::to_string(hello.version_max) + " and " + std::to_string(wire::kProtocolVersion) +
-                           " have nothing in common; upgrade one of the nodes");
-  }
-  if (hello.node == self_.name()) {
-    return std::unexpected("node name '" + self_.name() + "' is in use twice; give each node its own --node");
-  }
-  if (!hello.cluster_id.empty() && self_.is_founded() && hello.cluster_id != self_.cluster_id()) {
-    return std::unexpected("cluster " + hello.cluster_id + " is not " + self_.cluster_id() +
-                           "; one of the nodes has another cluster's data folder");
-  }
-  if (auto why = why_too_old(hello, state_.level())) { return std::unexpected(*std::move(why)); }
-  if (!members_.are_known()) {
-    // A member of a cluster may admit this node, even if it is none of those that this node was started with: they may
-    // be gone.
-    const bool is_listed = std::ranges::find(self_.config().members, hello.node) != self_.config().members.end();
-    if (!is_listed && hello.cluster_id.empty()) { return std::unexpected("'" + hello.node + "' is no member here"); }
-    return {};
-  }
-  const auto* known = members_.find(wire::node_id(hello.node));
-  // An empty stranger may wait here to be added. One that belongs to this cluster may be a member by entries that are
-  // not here yet, and this node may need it to get them. Only a node that has a leader refuses it, and not if it is
-  // that leader.
-  const bool waits = hello.cluster_id.empty() && peers_.size() < kStrangersMax;
-  const raft::NodeId leader = replica_.has_begun() ? replica_.raft().leader() : raft::kNobody;
-  const bool has_leader = leader != raft::kNobody && leader != wire::node_id(hello.node);
-  if (known == nullptr && !waits && (has_leader || hello.cluster_id.empty())) {
-    remember_stranger(hello);
-    return std::unexpected("'" + hello.node + "' is no member here");
-  }
-  if (known != nullptr && !hello.cluster_id.empty() && known->incarnation != hello.incarnation && has_leader) {
-    remember_stranger(hello);
-    return std::unexpected("'" + hello.node + "' " + std::string(kOtherFolderRefusal) +
-                           "; it must be removed and admitted anew");
-  }
-  return judge_copy(hello);
+wire::Welcome Roster::welcome(const wire::Hello& caller) {
+  HelloDecision decision = on_caller(checked(), local(), caller);
+  perform(decision.effects);
+  return {.hello = self_.hello(),
+          .refusal = std::move(decision.refusal),
+          .older_copy = decision.older_copy,
+          .replaced_at = decision.replaced_at};
 }
 
-/// The node was removed, or its admission was lost. It can be added again with the data that it has.
-void Roster::remember_stranger(const wire::Hello& hello) {
-  const raft::NodeId node = wire::node_id(hello.node);
-  if (!hello.cluster_id.empty() && (strangers_.contains(node) || strangers_.size() < kStrangersMax)) {
-    strangers_[node] = hello;
-  }
+void Roster::refused(raft::NodeId by, const wire::Welcome& welcome) {
+  perform(on_refusal(checked(), local(), by, welcome));
 }
 
 void Roster::up(const wire::Hello& peer) {
   const raft::NodeId node = wire::node_id(peer.node);
-  const auto before = peers_.find(node);
-  const bool is_same = before != peers_.end() && before->second.incarnation == peer.incarnation;
-  const std::string cluster_id = is_same ? before->second.cluster_id : std::string();
-  if (before != peers_.end() && before->second.boot_nonce != peer.boot_nonce) { duplicates_.disconnected(node); }
-  peers_[node] = peer;
-  lost_us_.erase(node);
-  if (network_.reaches(node)) { refusals_.erase(node); }
-  follow_move(peer);
-  if (peer.cluster_id.empty()) {
-    // It sent this hello before it was founded: a folder never becomes empty again.
-    peers_[node].cluster_id = cluster_id;
-  }
-  strangers_.erase(node);
-  if (members_.are_known() && members_.find(node) == nullptr) {
-    reach(peer.node, peer.raft_address);  // it waits to be added, or is a member by entries that are yet to come
-  }
+  on_connected(checked()[node], peer, network_.reaches(node) ? Reached::yes : Reached::no);
+  dial_peer(checked(), local(), peer, network_);
 }
 
 void Roster::down(raft::NodeId peer) {
-  duplicates_.disconnected(peer);
-  if (peers_.erase(peer) != 0 && members_.find(peer) != nullptr) { lost_us_[peer] = clock_.steady_us(); }
+  on_disconnected(checked(), local(), peer, clock_.steady_us());
+  check_invariants(peers_);
 }
 
 void Roster::founded(raft::NodeId peer, const std::string& cluster_id) {
-  if (const auto connected = peers_.find(peer); connected != peers_.end()) {
-    connected->second.cluster_id = cluster_id;
-  }
+  if (hello_of(peer) != nullptr) { peers_.at(peer).hello->cluster_id = cluster_id; }
 }
 
-void Roster::reach_all() {
-  for (const auto& member : members_.all()) {
-    if (member.node != self_.id()) { reach(member.name, member.raft_address); }
-  }
-  for (const auto& [node, peer] : peers_) {
-    if (members_.find(node) == nullptr) {
-      reach(peer.node, peer.raft_address);  // it waits to be added, or is a member by entries that are yet to come
-    } else {
-      follow_move(peer);  // it may have connected before this node had read who its members are
+void Roster::receive(raft::NodeId from, const PeerLife& life, const wire::MemberCheck& check) {
+  perform(on_check(checked(), local(), from, life, check));
+}
+
+void Roster::remember(raft::NodeId from, const PeerLife& life, const raft::Message& message) {
+  PeerRow& row = peers_[from];
+  // The message may be a late one, from a data directory that the peer has lost since.
+  if (row.hello && row.hello->incarnation == life.incarnation) { row.hello->cluster_id = self_.cluster_id(); }
+  row.history.heard(life, message);
+}
+
+void Roster::dial() {
+  dial_all(checked(), local(), network_);
+}
+
+void Roster::poll() {
+  perform(on_poll(checked(), local(), own_ack()));
+  const std::string why = lost_majority_text(peers_, local());
+  if (!why.empty() && !has_lost_majority_) { life_.notice("no leader can be elected: " + why); }
+  has_lost_majority_ = !why.empty();
+}
+
+PeerTable& Roster::checked() {
+  check_invariants(peers_);
+  return peers_;
+}
+
+void Roster::perform(const PeerEffects& effects) {
+  check_invariants(peers_);
+  for (const auto& effect : effects) {
+    if (const auto* send = std::get_if<SendCheck>(&effect)) {
+      static_cast<void>(network_.send(send->to, send->check));
+    } else if (const auto* disconnect = std::get_if<DisconnectPeer>(&effect)) {
+      network_.disconnect(disconnect->peer);
+    } else if (const auto* notice = std::get_if<LogNotice>(&effect)) {
+      life_.notice(notice->text);
+    } else if (!life_.has_failed()) {
+      // A leader has all that was committed.
+      WEIR_CHECK(std::holds_alternative<GiveUpData>(effect) && !replica_.leads());
+      life_.fail({.code = storage::Errc::damaged, .text = replaced_text(self_.name())});
     }
   }
 }
 
-/// An address that was given at start is used until CONFIG says that the member has moved.
-void Roster::reach(const std::string& name, const std::string& address) {
-  const auto known = addresses_.find(name);
-  if (known == addresses_.end()) {
-    network_.connect(name, address);
-  } else if (known->second != address) {
-    network_.moved(name, address);
+LocalView Roster::local() const {
+  LocalView view{.self = self_, .members = members_, .level = state_.level()};
+  if (!replica_.has_begun()) { return view; }
+  const raft::Raft& raft = replica_.raft();
+  view.has_log = true;
+  view.leads = replica_.leads();
+  view.leader = raft.leader();
+  view.config_index = raft.configuration_index();
+  view.commit_index = raft.commit_index();
+  return view;
+}
+
+std::optional<wire::MemberAck> Roster::own_ack() const {
+  if (!replica_.leads()) { return std::nullopt; }
+  const raft::Raft& raft = replica_.raft();
+  // The only voter leads before its term is on its disk.
+  if (!replica_.is_in_own_term(raft.durable_index())) { return std::nullopt; }
+  return wire::MemberAck{.node = self_.id(),
+                         .incarnation = self_.incarnation(),
+                         .boot_nonce = self_.config().random.boot_nonce,
+                         .term = raft.current_term(),
+                         .index = raft.durable_index()};
+}
+
+const wire::Hello* Roster::hello_of(raft::NodeId peer) const {
+  const auto& hello = row_of(peers_, peer).hello;
+  return hello ? &*hello : nullptr;
+}
+
+Peers Roster::connected() const {
+  Peers hellos;
+  for (const auto& [node, row] : peers_) {
+    if (row.hello) { hellos.emplace(node, *row.hello); }
   }
-  addresses_[name] = address;
+  return hellos;
 }
 
-bool Roster::may_receive(raft::NodeId from, const PeerLife& life, const raft::Message& message) const {
-  const bool asks_for_vote =
-      std::holds_alternative<raft::RequestVote>(message.body) || std::holds_alternative<raft::TimeoutNow>(message.body);
-  if (!replica_.has_begun() || (asks_for_vote && is_doubted())) { return false; }
-  const auto* known = members_.find(from);
-  const bool counts = known != nullptr && is_life_of(*known, life.incarnation) &&
-                      known->kind != wire::MemberKind::awaited && why_older_copy(*known) == nullptr;
-  // Thesis §4.1: a request is answered even if CONFIG here does not name its sender yet.
-  const bool asks = !is_reply(message) && shares_cluster(from) && peers_.at(from).incarnation == life.incarnation;
-  return (counts || asks) && !is_foreign(from) && message.from == from && message.to == self_.id();
-}
-
-void Roster::remember(raft::NodeId from, const PeerLife& life, const raft::Message& message) {
-  // The message may be a late one, from a data folder that the peer has lost since.
-  const auto connected = peers_.find(from);
-  if (connected != peers_.end() && connected->second.incarnation == life.incarnation) {
-    connected->second.cluster_id = self_.cluster_id();
-  }
-  history_.heard(from, life, message);
-}
-
-bool Roster::may_send(const raft::Message& message) const {
-  if (std::holds_alternative<raft::RequestVote>(message.body) && is_doubted()) { return false; }
-  return is_current(message.to) || (is_reply(message) && shares_cluster(message.to));
-}
-
-bool Roster::is_current(raft::NodeId peer) const {
-  const auto* known = members_.find(peer);
-  const auto connected = peers_.find(peer);
-  return known != nullptr && known->kind != wire::MemberKind::awaited && connected != peers_.end() &&
-         is_life_of(*known, connected->second.incarnation) && !is_foreign(peer) && why_older_copy(*known) == nullptr;
+std::string Roster::unreached_text() const {
+  return broker::unreached_text(peers_, local(), clock_.steady_us());
 }
 
 bool Roster::is_heard(raft::NodeId peer) const {
   const auto views = replica_.raft().progress();
   const auto view = std::ranges::find(views, peer, &raft::ProgressView::node);
   return view != views.end() && view->recently_active && is_current(peer);
-}
-
-bool Roster::shares_cluster(raft::NodeId peer) const {
-  const auto connected = peers_.find(peer);
-  return connected != peers_.end() && !connected->second.cluster_id.empty() &&
-         connected->second.cluster_id == self_.cluster_id();
-}
-
-bool Roster::is_foreign(raft::NodeId peer) const {
-  const auto connected = peers_.find(peer);
-  return connected != peers_.end() && !connected->second.cluster_id.empty() &&
-         connected->second.cluster_id != self_.cluster_id();
-}
-
-const wire::Hello* Roster::latest_hello(raft::NodeId node) const {
-  // The connected peer may be gone already, and its next process, on another data folder, may have been refused since.
-  if (const auto stranger = strangers_.find(node); stranger != strangers_.end()) { return &stranger->second; }
-  const auto peer = peers_.find(node);
-  return peer == peers_.end() ? nullptr : &peer->second;
-}
-
-std::string Roster::unreached_text() const {
-  std::string text;
-  for (const auto& member : members_.are_known() ? members_.all() : std::vector<wire::Member>{}) {
-    if (member.node == self_.id() || peers_.contains(member.node)) { continue; }
-    text += text.empty() ? "; " + self_.name() + " has not reached " : ", ";
-    text += member.name;
-    if (const auto lost = lost_us_.find(member.node); lost != lost_us_.end()) {
-      const std::uint64_t tenths = (clock_.steady_us() - lost->second) / 100'000;
-      text += " for " + std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + " s";
-    } else {
-      text += " since it started";
-    }
-  }
-  return text;
 }
 
 }  // namespace weir::broker

@@ -20,7 +20,7 @@ void ClusterBacklog::tick() {
   std::erase_if(reports_, [now_us](const auto& each) { return each.second.until_us <= now_us; });
   if (state_.level() < wire::Level::backlog_reports || (own_.pressure() == 0 && reported_ == 0)) { return; }
   reported_ = own_.pressure();
-  for (const auto& [peer, hello] : roster_.connected()) {
+  for (const auto& [peer, row] : roster_.table()) {
     if (roster_.is_current(peer)) {
       static_cast<void>(network_.send(peer, wire::BacklogReport{.pressure = reported_}));
     }
@@ -37,9 +37,9 @@ Backpressure ClusterBacklog::backpressure() const {
   const std::array deciding{self_.id(), replica_.raft().leader(), slowest_needed()};
   const raft::NodeId slowest = std::ranges::max(deciding, {}, [this](raft::NodeId one) { return pressure_of(one); });
   if (pressure_of(slowest) == 0) { return {}; }
-  const auto peer = roster_.connected().find(slowest);
+  const wire::Hello* peer = roster_.hello_of(slowest);
   return {.bytes_per_s = publish_limit(pressure_of(slowest)),
-          .member = peer == roster_.connected().end() ? self_.name() : peer->second.node,
+          .member = peer == nullptr ? self_.name() : peer->node,
           .why_full = refuses_events() ? own_.why_full() : std::string()};
 }
 

@@ -33,7 +33,7 @@ constexpr std::uint64_t kNow = 71;
 class PeerHistoryTest : public testing::Test {
  protected:
   void heard(std::uint64_t nonce, const raft::Message& message, std::uint64_t incarnation = kFolder) {
-    history_.heard(id_of("n2"), {.incarnation = incarnation, .boot_nonce = nonce}, message);
+    history_.heard({.incarnation = incarnation, .boot_nonce = nonce}, message);
   }
   [[nodiscard]] bool is_older(const wire::Hello& hello) const { return history_.contradiction(hello).has_value(); }
 
