@@ -162,7 +162,10 @@ class Completion {
     config_.limits.retention = config_.node.retention;
     config_.limits.tombstones_ms = config_.node.packs.tombstones_ms;
     if (config_.net_threads == 0) { config_.net_threads = threads_beside_core(); }
-    for (const Peer& peer : config_.peers) { config_.node.members.push_back(peer.name); }
+    for (const Peer& peer : config_.peers) {
+      config_.node.members.push_back(peer.name);
+      config_.node.cluster.peer_addresses[peer.name] = peer.raft.text();
+    }
     return {};
   }
 

@@ -34,6 +34,7 @@ constexpr std::chrono::hours kPlainTimeMax{1};
 PeerDialler::PeerDialler(std::shared_ptr<PeerPort> port, Peer peer, std::shared_ptr<QueuedBytes> queued_bytes)
     : port_(std::move(port)),
       peer_(std::move(peer)),
+      addresses_{peer_.raft},
       id_(wire::node_id(peer_.name)),
       queued_bytes_(std::move(queued_bytes)),
       pause_(port_->io),
@@ -68,15 +69,39 @@ void PeerDialler::end_plain() {
   socket_->close("it can prove that it is a member; it is called again with proof");
 }
 
-void PeerDialler::move_to(const Endpoint& address) {
-  if (peer_.raft == address) { return; }
-  peer_.raft = address;
-  if (socket_) { socket_->close("the member has moved to " + address.text()); }
+void PeerDialler::dial_at(const std::vector<Endpoint>& addresses) {
+  const std::vector<Endpoint> before = std::exchange(addresses_, addresses);
+  if (addresses_.empty()) {
+    last_failures_.clear();
+    end_session("it is no longer dialled");
+    return;
+  }
+  // An address that has come to the front is news, which need not wait for an attempt to time out.
+  const bool has_news = before.empty() || before.front() != addresses_.front();
+  if (std::ranges::count(addresses_, peer_.raft) > 0 && (is_up_ || !has_news)) { return; }
+  if (std::exchange(peer_.raft, addresses_.front()) != addresses_.front()) {
+    end_session("the member has moved to " + peer_.raft.text());
+  }
   dial_now();
+}
+
+bool PeerDialler::is_dialling(const Endpoint& address) const {
+  return !port_->stopping && !addresses_.empty() && peer_.raft == address;
+}
+
+void PeerDialler::take_next_address() {
+  const auto place = static_cast<std::size_t>(std::ranges::find(addresses_, peer_.raft) - addresses_.begin());
+  peer_.raft = addresses_[(place + 1) % addresses_.size()];
 }
 
 asio::awaitable<void> PeerDialler::run(std::shared_ptr<PeerDialler> self) {
   while (!self->port_->stopping) {
+    if (self->addresses_.empty()) {
+      self->pause_.expires_at(asio::steady_timer::time_point::max());
+      co_await self->pause_.async_wait(kAwait);
+      continue;
+    }
+    const Endpoint address = self->peer_.raft;
     self->socket_ = std::make_shared<PeerSocket>(tcp::socket(self->port_->io));
     self->choice_.begin(self->port_->proof);
     const std::size_t turn = self->choice_.turn();
@@ -84,7 +109,9 @@ asio::awaitable<void> PeerDialler::run(std::shared_ptr<PeerDialler> self) {
     const std::string why = co_await session(self);
     self->end_session(why);
     if (self->port_->stopping) { break; }
-    self->log_end(turn, why);
+    if (self->is_up_ || self->is_dialling(address)) { self->log_end(turn, why); }
+    // All proofs are tried at one address before the next.
+    if (!self->is_up_ && self->is_dialling(address) && self->choice_.turn() == 0) { self->take_next_address(); }
     // A connection that lasted resets the backoff; one that was cut at once does not.
     const bool held = self->is_up_ && std::chrono::steady_clock::now() - began > self->port_->config.backoff_max;
     if (held) { self->backoff_ = self->port_->config.backoff_min; }
@@ -120,12 +147,10 @@ asio::awaitable<std::string> PeerDialler::session(std::shared_ptr<PeerDialler> s
 asio::awaitable<std::expected<void, std::string>> PeerDialler::connect(std::shared_ptr<PeerDialler> self,
                                                                        std::shared_ptr<PeerSocket> socket) {
   const Endpoint address = self->peer_.raft;
-  const std::function<bool()> is_wanted = [self, address] {
-    return !self->port_->stopping && self->peer_.raft == address;
-  };
+  const std::function<bool()> is_wanted = [self, address] { return self->is_dialling(address); };
   const auto endpoints = co_await resolve_member(address, is_wanted);
   if (!endpoints) { co_return std::unexpected(endpoints.error()); }
-  if (self->port_->stopping) { co_return std::unexpected("this node is stopping"); }
+  if (!is_wanted()) { co_return std::unexpected("it is no longer dialled there"); }
   // When all members restart at once, none has proved itself yet, and strangers could keep them apart.
   for (const tcp::endpoint& endpoint : *endpoints) { self->port_->handshakes.expect(endpoint.address()); }
   socket->close_after(self->port_->config.connect_timeout);
@@ -153,10 +178,11 @@ asio::awaitable<std::expected<void, std::string>> PeerDialler::handshake(std::sh
     co_return std::unexpected("its address " + self->peer_.raft.text() + " is answered by '" + welcome->hello.node +
                               "'; check the peers list");
   }
+  // Its address may have changed since the welcome arrived.
+  if (!socket->closed_why().empty()) { co_return std::unexpected(socket->closed_why()); }
   socket->lift_deadline();
-  auto admit = [port, id = self->id_, callee = welcome->hello, channel = socket->channel()] {
-    return port->admit_callee(id, callee, channel);
-  };
+  auto admit = [port, id = self->id_, callee = welcome->hello, address = self->peer_.raft,
+                channel = socket->channel()] { return port->admit_callee(id, callee, address, channel); };
   // The core may send from within peer_up(), before it has answered.
   self->is_up_ = true;
   auto admitted = co_await hop<std::expected<void, std::string>>(port->core, std::move(admit));
@@ -336,8 +362,8 @@ void PeerDialler::drop_queue() {
 void PeerDialler::log_end(std::size_t turn, const std::string& why) {
   if (is_up_) {
     port_->log.warn("connection to peer lost", {{"peer", peer_.name}, {"why", why}});
-  } else if (why != last_failures_[turn]) {
-    last_failures_[turn] = why;
+  } else if (std::string& last = last_failures_[{peer_.raft.text(), turn}]; why != last) {
+    last = why;
     port_->log.warn("cannot reach peer; still trying",
                     {{"peer", peer_.name}, {"address", peer_.raft.text()}, {"why", why}});
     asio::post(port_->core, [port = port_, id = id_, why] { port->miss_callee(id, why); });

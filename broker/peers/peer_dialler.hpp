@@ -14,6 +14,7 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/peers/peer_port.hpp"
@@ -34,8 +35,8 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   void dial_now();
   /// The member has called and proved itself. If this node speaks to it in plain, it dials again.
   void end_plain();
-  /// The member has moved to `address`: closes the current connection and dials the new address.
-  void move_to(const Endpoint& address);
+  /// As PeerNetwork::dial().
+  void dial_at(const std::vector<Endpoint>& addresses);
   /// Sends in order, except that bulk may be overtaken. Drops the messages if there is no connection.
   void send(const std::vector<OutboundMessage>& messages);
 
@@ -81,10 +82,13 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   void drop_queue();
   /// `turn`: the attempt's place in the order of proofs.
   void log_end(std::size_t turn, const std::string& why);
+  [[nodiscard]] bool is_dialling(const Endpoint& address) const;
+  void take_next_address();
   [[nodiscard]] std::chrono::milliseconds next_pause();
 
   const std::shared_ptr<PeerPort> port_;
-  Peer peer_;
+  Peer peer_;                        ///< with the address of the current attempt
+  std::vector<Endpoint> addresses_;  ///< empty: the member is not dialled
   const raft::NodeId id_;
   const std::shared_ptr<QueuedBytes> queued_bytes_;
   boost::asio::steady_timer pause_;
@@ -95,8 +99,9 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   std::shared_ptr<PeerSocket> trial_;   ///< of ask_for_proof() while it tries, else null
   bool is_up_ = false;                  ///< the handshake is complete: frames may be queued
   ProofChoice choice_;
-  std::map<std::size_t, std::string> last_failures_;  ///< for each turn: already logged, and not logged again
-  std::deque<QueuedFrame> bulk_;                      ///< waits for its place in queue_
+  /// For each address and turn: already logged, and not logged again.
+  std::map<std::pair<std::string, std::size_t>, std::string> last_failures_;
+  std::deque<QueuedFrame> bulk_;  ///< waits for its place in queue_
   std::deque<QueuedFrame> queue_;
   std::size_t writing_ = 0;  ///< how many frames at the front of queue_ are being written
   std::string small_write_;  ///< their bytes, if they are few. Stays as it is until they are written

@@ -20,12 +20,11 @@ class PeerLinks::Impl {
         listener(std::make_shared<PeerListener>(port)) {
     for (const Peer& peer : port->config.peers) { add(peer); }
   }
-  std::shared_ptr<PeerDialler> add(const Peer& peer) const {
+  void add(const Peer& peer) const {
     PeerPort::Outlet& outlet = port->outlets[wire::node_id(peer.name)];
     outlet.name = peer.name;
     outlet.queued_bytes = std::make_shared<QueuedBytes>(0);
     outlet.dialler = std::make_shared<PeerDialler>(port, peer, outlet.queued_bytes);
-    return outlet.dialler;
   }
   // Diallers and port own each other, so break the cycle.
   ~Impl() { port->outlets.clear(); }
@@ -60,27 +59,24 @@ void PeerLinks::start(PeerHandler& handler) {
   });
 }
 
-void PeerLinks::connect(const std::string& node, const std::string& address) {
-  const PeerPort& port = *impl_->port;
-  const auto endpoint = parse_endpoint(address);
-  if (!endpoint || port.outlets.contains(wire::node_id(node))) { return; }
-  const auto dialler = impl_->add({.name = node, .raft = *endpoint});
-  if (port.handler == nullptr) {
-    return;  // starts with the others, or this node is stopping
-  }
-  asio::post(port.io, [impl = impl_, dialler] {
-    if (!impl->port->stopping) { dialler->start(); }
-  });
-}
-
-void PeerLinks::moved(const std::string& node, const std::string& address) {
+void PeerLinks::dial(const std::string& node, const std::vector<std::string>& addresses) {
   PeerPort& port = *impl_->port;
-  const auto endpoint = parse_endpoint(address);
-  const auto known = port.outlets.find(wire::node_id(node));
-  if (!endpoint) { return; }
-  if (known == port.outlets.end()) { return connect(node, address); }
-  asio::post(port.io, [impl = impl_, dialler = known->second.dialler, address = *endpoint] {
-    if (!impl->port->stopping) { dialler->move_to(address); }
+  std::vector<Endpoint> endpoints;
+  for (const std::string& address : addresses) {
+    if (auto endpoint = parse_endpoint(address)) { endpoints.push_back(*std::move(endpoint)); }
+  }
+  const raft::NodeId id = wire::node_id(node);
+  const bool is_new = !port.outlets.contains(id);
+  if (is_new && endpoints.empty()) { return; }
+  if (is_new) { impl_->add({.name = node, .raft = endpoints.front()}); }
+  PeerPort::Outlet& outlet = port.outlets.at(id);
+  if (endpoints.empty()) { outlet.why_down.clear(); }
+  // Without a handler, it starts with the others, or this node is stopping.
+  const bool starts = is_new && port.handler != nullptr;
+  asio::post(port.io, [impl = impl_, dialler = outlet.dialler, endpoints = std::move(endpoints), starts] {
+    if (impl->port->stopping) { return; }
+    dialler->dial_at(endpoints);
+    if (starts) { dialler->start(); }
   });
 }
 
@@ -94,9 +90,9 @@ void PeerLinks::disconnect(raft::NodeId node) {
   });
 }
 
-bool PeerLinks::reaches(raft::NodeId node) const {
+std::string PeerLinks::reached_at(raft::NodeId node) const {
   const auto known = impl_->port->outlets.find(node);
-  return known != impl_->port->outlets.end() && known->second.up;
+  return known != impl_->port->outlets.end() && known->second.up ? known->second.address : std::string();
 }
 
 void PeerLinks::set_proof(tls::SharedProof proof) {

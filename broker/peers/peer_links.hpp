@@ -61,7 +61,7 @@ enum class ProofRule : std::uint8_t {
 
 struct PeerLinksConfig {
   Endpoint listen;
-  std::vector<Peer> peers;  ///< all other members
+  std::vector<Peer> peers;  ///< dialled from the start, until dial() says otherwise
   std::uint64_t seed = 0;   ///< for the random part of pauses
   std::size_t queue_bytes_max = kPeerQueueBytesMax;
   /// Connections that may wait for their handshake. More are closed at once, so that strangers cannot block members.
@@ -97,10 +97,9 @@ class PeerLinks final : public PeerNetwork {
   /// Starts to accept and dial. `handler` must live until `stop` has called back.
   void start(PeerHandler& handler);
   Sent send(raft::NodeId to, wire::PeerMessage message) override;
-  void connect(const std::string& node, const std::string& address) override;
-  void moved(const std::string& node, const std::string& address) override;
+  void dial(const std::string& node, const std::vector<std::string>& addresses) override;
   void disconnect(raft::NodeId node) override;
-  [[nodiscard]] bool reaches(raft::NodeId node) const override;
+  [[nodiscard]] std::string reached_at(raft::NodeId node) const override;
   /// For files that were read again. Existing connections continue. Does nothing if `proof` is null.
   void set_proof(tls::SharedProof proof);
   /// The names of those with whom this node has a plain connection, though it has a proof: only ProofRule::accept

@@ -112,11 +112,13 @@ std::optional<wire::Welcome> PeerPort::admit_caller(const wire::Hello& caller, C
   return welcome;
 }
 
-std::expected<void, std::string> PeerPort::admit_callee(raft::NodeId peer, const wire::Hello& callee, Channel channel) {
+std::expected<void, std::string> PeerPort::admit_callee(raft::NodeId peer, const wire::Hello& callee,
+                                                        const Endpoint& address, Channel channel) {
   if (handler == nullptr) { return std::unexpected("this node is stopping"); }
   if (auto judged = handler->judge(callee); !judged) { return judged; }
   Outlet& outlet = outlets.at(peer);
   outlet.up = true;
+  outlet.address = address.text();
   outlet.channel = channel;
   outlet.boot_nonce = callee.boot_nonce;
   outlet.why_down.clear();

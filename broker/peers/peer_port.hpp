@@ -49,6 +49,7 @@ class PeerPort : public std::enable_shared_from_this<PeerPort> {
     std::shared_ptr<QueuedBytes> queued_bytes;
     bool up = false;               ///< the handshake is complete, as far as the core knows
     std::uint64_t boot_nonce = 0;  ///< of the peer process that answered
+    std::string address = {};      ///< at which it answered
     Channel channel = Channel::plain;
     std::string why_down = {};  ///< why the latest attempts to dial it failed; empty: none did since it was up
     std::vector<OutboundMessage> outbox;
@@ -70,7 +71,7 @@ class PeerPort : public std::enable_shared_from_this<PeerPort> {
   [[nodiscard]] std::optional<wire::Welcome> admit_caller(const wire::Hello& caller, Channel channel);
   /// Judges the node that this one dialled. On success, messages may be sent to it.
   [[nodiscard]] std::expected<void, std::string> admit_callee(raft::NodeId peer, const wire::Hello& callee,
-                                                              Channel channel);
+                                                              const Endpoint& address, Channel channel);
   /// The node that this one dialled refused it.
   void refused_by(raft::NodeId peer, const wire::Welcome& answer) const;
   void lose_callee(raft::NodeId peer);

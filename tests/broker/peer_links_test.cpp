@@ -60,7 +60,7 @@ TEST_F(PeerLinksTest, AMemberAddedLaterIsDialledToo) {
   const auto added = start(1);
   ASSERT_TRUE(until([&] { return !first->node.ups.empty(); })) << "it called";
   EXPECT_FALSE(first->can_send_to(*added));
-  for (int twice = 0; twice < 2; ++twice) { first->links.connect("n2", "127.0.0.1:" + std::to_string(ports_[1])); }
+  for (int twice = 0; twice < 2; ++twice) { first->links.dial("n2", {"127.0.0.1:" + std::to_string(ports_[1])}); }
   EXPECT_TRUE(connect(*first, *added));
   added->stop();
   EXPECT_TRUE(until([&] { return !first->node.downs.empty(); }));
@@ -75,14 +75,29 @@ TEST_F(PeerLinksTest, AMemberThatMovedIsDialledAtItsNewAddress) {
   b = start(1);
   ASSERT_TRUE(until([&] { return b->can_send_to(*a); }));
   const auto squatter = tcp::acceptor(context_, tcp::endpoint(asio::ip::address_v4::loopback(), before));
-  a->links.connect("n2", "127.0.0.1:" + std::to_string(ports_[1]));
-  b->links.send(a->node.id(), numbered(1));
-  EXPECT_FALSE(a->can_send_to(*b)) << "a member that is dialled already stays where it was said to be";
-  for (int twice = 0; twice < 2; ++twice) { a->links.moved("n2", "127.0.0.1:" + std::to_string(ports_[1])); }
+  const std::string address = "127.0.0.1:" + std::to_string(ports_[1]);
+  EXPECT_FALSE(a->can_send_to(*b));
+  for (int twice = 0; twice < 2; ++twice) { a->links.dial("n2", {address}); }
   a->node.received.clear();
   EXPECT_TRUE(connect(*a, *b));
-  a->links.moved("n2", "127.0.0.1:" + std::to_string(ports_[1]));
-  EXPECT_TRUE(a->can_send_to(*b)) << "and is not dialled anew for nothing";
+  const std::size_t downs = a->node.downs.size();
+  a->links.dial("n2", {"127.0.0.1:" + std::to_string(before), address});
+  a->links.send(b->node.id(), numbered(1));
+  b->node.received.clear();
+  EXPECT_TRUE(until([&] { return !b->node.received.empty(); }));
+  EXPECT_EQ(a->node.downs.size(), downs) << "a connection to one of its addresses stays";
+}
+
+TEST_F(PeerLinksTest, AddressesAreTriedInTurnAndAPeerWithoutAnyIsNotDialled) {
+  use({"n1", "n2"});
+  const auto a = start(0);
+  const auto b = start(1);
+  const std::string address = "127.0.0.1:" + std::to_string(ports_[1]);
+  ASSERT_TRUE(connect(*a, *b));
+  a->links.dial("n2", {});
+  EXPECT_TRUE(until([&] { return a->links.reached_at(b->node.id()).empty(); }));
+  a->links.dial("n2", {"127.0.0.1:" + std::to_string(weir::test::reserved_port()), address});
+  EXPECT_TRUE(until([&] { return a->links.reached_at(b->node.id()) == address; }));
 }
 
 TEST_F(PeerLinksTest, LargeEntriesArriveWhole) {

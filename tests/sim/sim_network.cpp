@@ -79,25 +79,34 @@ std::string SimNetwork::text() const {
 // --- connections
 
 void SimNetwork::started(std::size_t node) {
-  std::erase_if(dialled_, [node](const Way& way) { return way.first == node; });
-  for (const std::string& peer : world_.nodes[node]->peers()) { connect(node, peer); }
+  for (const auto& [name, address] : world_.nodes[node]->peer_addresses()) { dial_at(node, name, {address}); }
 }
 
-void SimNetwork::connect(std::size_t from, const std::string& name) {
+void SimNetwork::dial_at(std::size_t from, const std::string& name, const std::vector<std::string>& addresses) {
   const std::size_t to = place_of(wire::node_id(name));
-  if (from != to && dialled_.insert({from, to}).second) {
-    links_[{from, to}] = {};
-    dial(from, to, dice_.between(0, 20'000));
-  }
+  if (from == to) { return; }
+  Link& link = links_[{from, to}];
+  link.addresses = addresses;
+  link.attempts = 0;
+  if (link.connection != 0 && std::ranges::count(addresses, link.address) == 0) { hang_up(from, to); }
+  if (!addresses.empty() && !std::exchange(link.is_dialling, true)) { dial(from, to, dice_.between(0, 20'000)); }
+}
+
+bool SimNetwork::dials(std::size_t from, std::size_t to) const {
+  const auto link = links_.find({from, to});
+  return link != links_.end() && !link->second.addresses.empty();
+}
+
+void SimNetwork::hang_up(std::size_t from, std::size_t to) {
+  const std::uint64_t number = links_[{from, to}].connection;
+  break_connection(number, delay_us());
+  world_.nodes[from]->later(0, [this, number, from, to] { lose_callee(number, from, to); });
 }
 
 /// Some may be broken already, without `node` having noticed.
 void SimNetwork::disconnect(std::size_t node, raft::NodeId peer) {
   const std::size_t other = place_of(peer);
-  if (const Link& link = links_[{node, other}]; link.up) {
-    break_connection(link.connection, delay_us());
-    world_.nodes[node]->later(0, [this, number = link.connection, node, other] { lose_callee(number, node, other); });
-  }
+  if (links_[{node, other}].up) { hang_up(node, other); }
   for (const auto& [number, connection] : connections_) {
     if (connection.from != other || connection.to != node || !connection.accepted) { continue; }
     break_connection(number, delay_us());
@@ -141,10 +150,17 @@ void SimNetwork::retry(std::size_t from, std::size_t to) {
 }
 
 void SimNetwork::attempt(std::size_t from, std::size_t to) {
-  if (is_cut(from, to) || is_cut(to, from) || !world_.nodes[to]->running()) { return retry(from, to); }
+  Link& dialled = links_[{from, to}];
+  dialled.is_dialling = !dialled.addresses.empty();
+  if (!dialled.is_dialling) { return; }
+  dialled.address = dialled.addresses[dialled.attempts++ % dialled.addresses.size()];
+  const SimNode& callee = *world_.nodes[to];
+  if (is_cut(from, to) || is_cut(to, from) || !callee.running() || callee.address() != dialled.address) {
+    return retry(from, to);
+  }
   const std::uint64_t number = ++last_connection_;
   const auto hello = world_.nodes[from]->node().hello();
-  links_[{from, to}].connection = number;
+  dialled.connection = number;
   connections_[number] = {
       .from = from, .to = to, .life = {.incarnation = hello.incarnation, .boot_nonce = hello.boot_nonce}, .held = {}};
   world_.nodes[to]->later(delay_us(), [this, number, hello] { accept(number, hello); });
@@ -291,9 +307,9 @@ void SimNetwork::spoil(wire::PeerMessage& message) const {
   }
 }
 
-bool SimNetwork::reaches(std::size_t from, raft::NodeId to) const {
+std::string SimNetwork::reached_at(std::size_t from, raft::NodeId to) const {
   const auto link = links_.find({from, place_of(to)});
-  return link != links_.end() && link->second.up;
+  return link != links_.end() && link->second.up ? link->second.address : std::string();
 }
 
 broker::Sent SimNetwork::send(std::size_t from, raft::NodeId to_node, wire::PeerMessage message) {

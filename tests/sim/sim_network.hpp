@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,8 +33,9 @@ class SimNetwork {
   [[nodiscard]] std::string text() const;
 
   void started(std::size_t node);
-  /// Makes `from` dial the node of that name, unless it does already.
-  void connect(std::size_t from, const std::string& name);
+  /// As broker::PeerNetwork::dial(). A handshake fails if another node has the address.
+  void dial_at(std::size_t from, const std::string& name, const std::vector<std::string>& addresses);
+  [[nodiscard]] bool dials(std::size_t from, std::size_t to) const;
   /// `node` closes its connections to and from `peer`.
   void disconnect(std::size_t node, raft::NodeId peer);
   /// The connections of both directions work.
@@ -58,7 +58,7 @@ class SimNetwork {
   [[nodiscard]] std::uint64_t data_bytes_to(std::size_t node) const;
 
   broker::Sent send(std::size_t from, raft::NodeId to, wire::PeerMessage message);
-  [[nodiscard]] bool reaches(std::size_t from, raft::NodeId to) const;
+  [[nodiscard]] std::string reached_at(std::size_t from, raft::NodeId to) const;
 
  private:
   using Way = std::pair<std::size_t, std::size_t>;  ///< from, to
@@ -67,6 +67,10 @@ class SimNetwork {
     std::uint64_t connection = 0;  ///< the latest attempt
     bool up = false;
     std::uint64_t backoff_ms = 50;
+    std::vector<std::string> addresses = {};
+    std::string address = {};  ///< of the latest attempt
+    std::size_t attempts = 0;  ///< since the addresses changed
+    bool is_dialling = false;  ///< an attempt is due or under way, or has succeeded
   };
   struct Connection {
     std::size_t from = 0;
@@ -88,6 +92,7 @@ class SimNetwork {
   void attempt(std::size_t from, std::size_t to);
   void accept(std::uint64_t number, const wire::Hello& caller);
   void welcome(std::uint64_t number, const wire::Welcome& welcome);
+  void hang_up(std::size_t from, std::size_t to);
   void retry(std::size_t from, std::size_t to);
   void break_connection(std::uint64_t number, std::uint64_t notice_us);
   void lose_callee(std::uint64_t number, std::size_t from, std::size_t to);
@@ -111,7 +116,6 @@ class SimNetwork {
   bool calm_ = false;
   std::uint32_t always_lost_per_mille_ = 0;
   std::map<std::size_t, std::uint64_t> slow_us_;  ///< by node
-  std::set<Way> dialled_;                         ///< since the dialling process started
   std::map<Way, Link> links_;
   std::map<Way, Wire> wires_;
   std::map<std::uint64_t, Connection> connections_;
@@ -128,9 +132,11 @@ class SimPort final : public broker::PeerNetwork {
   broker::Sent send(raft::NodeId to, wire::PeerMessage message) override {
     return network_.send(node_, to, std::move(message));
   }
-  void connect(const std::string& node, const std::string& /*address*/) override { network_.connect(node_, node); }
+  void dial(const std::string& node, const std::vector<std::string>& addresses) override {
+    network_.dial_at(node_, node, addresses);
+  }
   void disconnect(raft::NodeId node) override { network_.disconnect(node_, node); }
-  [[nodiscard]] bool reaches(raft::NodeId node) const override { return network_.reaches(node_, node); }
+  [[nodiscard]] std::string reached_at(raft::NodeId node) const override { return network_.reached_at(node_, node); }
 
  private:
   SimNetwork& network_;

@@ -18,16 +18,20 @@ SimNode::SimNode(World& world, std::size_t place, std::string name, std::vector<
       name_(std::move(name)),
       id_(wire::node_id(name_)),
       peers_(std::move(peers)),
+      address_(name_ + ":7401"),
       dice_(dice),
       clock_(world.timeline),
       port_(*world.network, place),
-      image_(std::make_unique<SimDisk>(name_, dice_.number() >> 2U)) {}
+      image_(std::make_unique<SimDisk>(name_, dice_.number() >> 2U)) {
+  for (const std::string& peer : peers_) { peer_addresses_[peer] = peer + ":7401"; }
+}
 
 broker::NodeConfig SimNode::config() {
   broker::NodeConfig config;
   config.name = name_;
   config.members = peers_;
-  config.raft_address = name_ + ":7401";
+  config.cluster.peer_addresses = peer_addresses_;
+  config.raft_address = address_;
   config.http_address = name_ + ":7400";
   config.readmission = world_.readmission;
   config.retention = world_.retention;
@@ -243,6 +247,16 @@ const SimDisk* SimNode::disk_of(std::uint64_t incarnation) const {
 void SimNode::set_peers(std::vector<std::string> peers) {
   peers_ = std::move(peers);
   std::ranges::sort(peers_);
+  peer_addresses_.clear();
+  for (const auto& node : world_.nodes) {
+    if (std::ranges::count(peers_, node->name()) > 0) { peer_addresses_[node->name()] = node->address(); }
+  }
+}
+
+void SimNode::move_to(const std::string& address) {
+  WEIR_CHECK(!running());
+  world_.history.say([&] { return name_ + " moves to " + address; });
+  address_ = peer_addresses_[name_] = address;
 }
 
 void SimNode::put_back(const SimDisk& image) {

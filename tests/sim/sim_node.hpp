@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -71,8 +72,12 @@ class SimNode {
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] raft::NodeId id() const { return id_; }
   [[nodiscard]] const std::vector<std::string>& peers() const { return peers_; }
-  /// Takes effect at the next start.
+  /// Lists them with the addresses that they have now. Takes effect at the next start.
   void set_peers(std::vector<std::string> peers);
+  [[nodiscard]] const std::map<std::string, std::string>& peer_addresses() const { return peer_addresses_; }
+  [[nodiscard]] const std::string& address() const { return address_; }
+  /// Requires that the process is not running.
+  void move_to(const std::string& address);
   /// Sets the feature level that the node's weir supports; takes effect at the next start.
   void set_level(wire::Level level) { level_ = level; }
   [[nodiscard]] wire::Level level() const { return level_; }
@@ -102,6 +107,8 @@ class SimNode {
   std::string name_;
   raft::NodeId id_;
   std::vector<std::string> peers_;  ///< sorted
+  std::map<std::string, std::string> peer_addresses_;
+  std::string address_;
   wire::Level level_ = wire::kLevelKnown;
   std::uint64_t counted_second_ = 0;
   std::uint64_t tasks_in_second_ = 0;

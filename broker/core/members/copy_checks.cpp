@@ -40,7 +40,11 @@ void on_probe_reply(PeerRow& row, const PeerLife& life, const wire::ProbeReply& 
   // A copy that was taken back from quarantine learns only from a refusal that it is too late.
   const bool is_too_late = local.leads && hello.lost_data && shares_cluster(row, local) && member != nullptr &&
                            member->incarnation != hello.incarnation;
-  return is_replaced || is_too_late || row.history.contradiction(hello);
+  // The machine that a member has replaced may still run, and would keep this node from dialling the member.
+  const bool is_predecessor = local.is_settled && shares_cluster(row, local) && member != nullptr &&
+                              member->node != local.leader && member->incarnation != hello.incarnation &&
+                              member->raft_address != hello.raft_address;
+  return is_replaced || is_too_late || is_predecessor || row.history.contradiction(hello);
 }
 
 void disconnect_suspects(const PeerTable& peers, const LocalView& local, PeerEffects& effects) {

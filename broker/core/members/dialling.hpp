@@ -1,4 +1,5 @@
-// Whom a node dials, and where (FAULTS 81).
+// Whom a node dials, and where (FAULTS 81; docs/design/consensus.md#addresses). That follows from CONFIG, `peers` and
+// the hellos of those who are connected, and not from the order in which they came. Pure: no thread rule.
 #pragma once
 
 #include <optional>
@@ -7,12 +8,10 @@
 
 namespace weir::broker {
 
-/// `peer` has connected.
-void dial_peer(PeerTable& peers, const LocalView& local, const wire::Hello& peer, PeerNetwork& network);
-/// CONFIG has changed. Members are dialled at the addresses in it, and other peers at the addresses that they state.
-void dial_all(PeerTable& peers, const LocalView& local, PeerNetwork& network);
-/// CONFIG with the new address of a member that answers elsewhere, if there is such a member.
-[[nodiscard]] std::optional<wire::ConfigEntry> with_moved_member(const PeerTable& peers, const LocalView& local,
-                                                                 const PeerNetwork& network);
+/// Brings PeerRow::dialled up to date, and returns the differences.
+[[nodiscard]] PeerEffects redial(PeerTable& peers, const LocalView& local);
+
+/// CONFIG with the new address of a member that has responded there, if there is such a member.
+[[nodiscard]] std::optional<wire::ConfigEntry> with_moved_member(const PeerTable& peers, const LocalView& local);
 
 }  // namespace weir::broker

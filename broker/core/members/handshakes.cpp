@@ -100,20 +100,23 @@ HelloDecision on_caller(PeerTable& peers, const LocalView& local, const wire::He
 PeerEffects on_refusal(PeerTable& peers, const LocalView& local, raft::NodeId by, const wire::Welcome& welcome) {
   const bool is_member = wire::node_id(welcome.hello.node) == by && local.members.find(by) != nullptr &&
                          welcome.hello.cluster_id == local.self.cluster_id();
+  // Whoever else responds at one of a member's addresses cannot take back what the member has said.
+  if (!is_member && row_of(peers, by).forbids_vote()) { return {}; }
   peers[by].refusal = PeerRow::Refusal{.why = welcome.refusal, .forbids_vote = is_member && welcome.older_copy};
   // A member that lags may report an earlier decision about this directory. CONFIG here is later in that case.
   const bool is_replaced = is_member && local.has_log && !local.leads && welcome.replaced_at > local.config_index;
   return is_replaced ? PeerEffects{GiveUpData{}} : PeerEffects{};
 }
 
-void on_connected(PeerRow& row, const wire::Hello& hello, Reached reached) {
+void on_connected(PeerRow& row, const wire::Hello& hello, std::string reached_at) {
   const std::optional<wire::Hello> before = std::exchange(row.hello, hello);
   // It has sent this hello before it was founded: a directory never becomes empty again.
   if (before && before->incarnation == hello.incarnation && hello.cluster_id.empty()) {
     row.hello->cluster_id = before->cluster_id;
   }
   if (before && before->boot_nonce != hello.boot_nonce) { row.probe.reset(); }
-  if (reached == Reached::yes) { row.refusal.reset(); }
+  if (!reached_at.empty()) { row.refusal.reset(); }
+  row.reached_at = std::move(reached_at);
   row.lost_us.reset();
   row.stranger.reset();
 }
@@ -122,8 +125,23 @@ void on_disconnected(PeerTable& peers, const LocalView& local, raft::NodeId peer
   if (!row_of(peers, peer).hello) { return; }
   PeerRow& row = peers.at(peer);
   row.hello.reset();
+  row.reached_at.clear();
   row.probe.reset();
   if (local.members.find(peer) != nullptr) { row.lost_us = now_us; }
+}
+
+void forget_former_peers(PeerTable& peers, const LocalView& local) {
+  for (auto& [node, row] : peers) {
+    if (local.members.find(node) != nullptr) { continue; }
+    // A settled node has all that was committed while that peer was a member.
+    if (row.forbids_vote() ? local.is_settled : row.dialled.addresses.empty()) { row.refusal.reset(); }
+  }
+  // The history stays: a removed member can be added again with its data.
+  std::erase_if(peers, [&local](const auto& each) {
+    const auto& [node, row] = each;
+    return local.members.find(node) == nullptr && !row.hello && !row.stranger && !row.refusal &&
+           row.dialled.addresses.empty() && row.history.empty();
+  });
 }
 
 }  // namespace weir::broker

@@ -25,11 +25,10 @@ struct HelloDecision {
 [[nodiscard]] PeerEffects on_refusal(PeerTable& peers, const LocalView& local, raft::NodeId by,
                                      const wire::Welcome& welcome);
 
-enum class Reached : std::uint8_t {
-  no = 1,   ///< the peer has only called
-  yes = 2,  ///< it has accepted this node's call
-};
-void on_connected(PeerRow& row, const wire::Hello& hello, Reached reached);
+/// `reached_at` is where the peer has accepted this node's call; empty if it has only called.
+void on_connected(PeerRow& row, const wire::Hello& hello, std::string reached_at);
 void on_disconnected(PeerTable& peers, const LocalView& local, raft::NodeId peer, std::uint64_t now_us);
+/// Drops the refusals and the rows that no longer matter.
+void forget_former_peers(PeerTable& peers, const LocalView& local);
 
 }  // namespace weir::broker

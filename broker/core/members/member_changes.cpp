@@ -187,7 +187,7 @@ std::optional<wire::ConfigEntry> MemberChanges::next_change() const {
 void MemberChanges::tick() {
   if (!replica_.leads() || pending_) { return; }
   auto next = with_own_address();
-  if (!next) { next = with_moved_member(roster_.table(), roster_.local(), roster_.network()); }
+  if (!next) { next = with_moved_member(roster_.table(), roster_.local()); }
   if (!next) { next = next_change(); }
   if (next) {
     // Refused while another change is under way. The next tick() tries again.

@@ -79,7 +79,7 @@ bool OtherClusters::makes_room(Evidence evidence) {
 }
 
 void OtherClusters::peer_up(raft::NodeId peer) {
-  if (sightings_.empty() || !network_.reaches(peer)) { return; }
+  if (sightings_.empty() || network_.reached_at(peer).empty()) { return; }
   std::erase_if(sightings_, [peer](const auto& each) { return each.second.dialled == peer; });
 }
 

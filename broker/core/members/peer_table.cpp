@@ -18,8 +18,7 @@ namespace {
 
 /// One member's word is enough, because a withheld vote loses nothing.
 [[nodiscard]] bool may_vote(const PeerTable& peers) {
-  return std::ranges::none_of(
-      peers, [](const auto& each) { return each.second.refusal && each.second.refusal->forbids_vote; });
+  return std::ranges::none_of(peers, [](const auto& each) { return each.second.forbids_vote(); });
 }
 
 }  // namespace
@@ -32,6 +31,8 @@ void check_invariants(const PeerTable& peers) {
     // Only a connected process is probed, and no member is blamed without evidence.
     WEIR_CHECK(!row.probe || row.hello, node);
     WEIR_CHECK(!row.older_copy || !row.history.empty(), node);
+    WEIR_CHECK(row.reached_at.empty() || row.hello, node);
+    WEIR_CHECK(row.dialled.addresses.empty() || wire::node_id(row.dialled.name) == node, node);
     WEIR_CHECK(row.processes.size() <= kProcessesMax, node);
     strangers += row.stranger ? 1U : 0U;
   }

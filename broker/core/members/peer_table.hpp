@@ -1,6 +1,6 @@
 // What a node knows about its peers, one row for each, and whose Raft messages count
-// (docs/design/consensus.md#members). The rules of handshakes.hpp and copy_checks.hpp change the table and return
-// effects, which Roster performs. Pure: no thread rule.
+// (docs/design/consensus.md#members). The rules of handshakes.hpp, copy_checks.hpp and dialling.hpp change the table
+// and return effects, which Roster performs. Pure: no thread rule.
 #pragma once
 
 #include <cstddef>
@@ -23,6 +23,12 @@ namespace weir::broker {
 inline constexpr std::size_t kStrangersMax = 64;
 /// More copies of one member than anybody boots at once.
 inline constexpr std::size_t kProcessesMax = 8;
+
+/// The arguments of PeerNetwork::dial().
+struct DialTarget {
+  std::string name = {};
+  std::vector<std::string> addresses = {};
+};
 
 struct PeerRow {
   /// A process that has lately sent a hello under the member's name, or responded to a probe.
@@ -51,8 +57,8 @@ struct PeerRow {
   std::optional<std::uint64_t> lost_us;  ///< when a member that is not connected was connected last
   std::optional<wire::Hello> stranger;   ///< it has this cluster's data, but was refused as no member; it can be added
   std::optional<Refusal> refusal;        ///< of this node by the peer, until the peer accepts it
-  std::optional<std::string> address;    ///< the latest in CONFIG or, if it is no member, in its hello
-  std::string moved_to;                  ///< the address that it stated when it could not be reached
+  DialTarget dialled;                    ///< as the network was told last
+  std::string reached_at;                ///< where it has accepted this node's call; empty if it has not
 
   // --- its data
   PeerHistory history;
@@ -60,6 +66,8 @@ struct PeerRow {
   std::vector<Process> processes;
   std::optional<Probe> probe;
   std::uint64_t probe_count = 0;
+
+  [[nodiscard]] bool forbids_vote() const { return refusal && refusal->forbids_vote; }
 };
 using PeerTable = std::map<raft::NodeId, PeerRow>;
 
@@ -73,6 +81,8 @@ struct LocalView {
   raft::NodeId leader = raft::kNobody;
   raft::Index config_index = {};
   raft::Index commit_index = {};
+  /// There is a leader, and this node has committed its CONFIG and an entry of that leader.
+  bool is_settled = false;
 };
 
 struct SendCheck {
@@ -89,7 +99,7 @@ struct LogNotice {
 /// This node stops, and sets its data aside.
 struct GiveUpData {};
 /// In the order in which they are to be performed.
-using PeerEffects = std::vector<std::variant<SendCheck, DisconnectPeer, LogNotice, GiveUpData>>;
+using PeerEffects = std::vector<std::variant<SendCheck, DialTarget, DisconnectPeer, LogNotice, GiveUpData>>;
 
 /// Aborts unless the table is consistent. Every rule that returns effects begins and ends with such a table.
 void check_invariants(const PeerTable& peers);

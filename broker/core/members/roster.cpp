@@ -34,13 +34,13 @@ void Roster::refused(raft::NodeId by, const wire::Welcome& welcome) {
 
 void Roster::up(const wire::Hello& peer) {
   const raft::NodeId node = wire::node_id(peer.node);
-  on_connected(checked()[node], peer, network_.reaches(node) ? Reached::yes : Reached::no);
-  dial_peer(checked(), local(), peer, network_);
+  on_connected(checked()[node], peer, network_.reached_at(node));
+  dial();
 }
 
 void Roster::down(raft::NodeId peer) {
   on_disconnected(checked(), local(), peer, clock_.steady_us());
-  check_invariants(peers_);
+  dial();
 }
 
 void Roster::founded(raft::NodeId peer, const std::string& cluster_id) {
@@ -59,11 +59,13 @@ void Roster::remember(raft::NodeId from, const PeerLife& life, const raft::Messa
 }
 
 void Roster::dial() {
-  dial_all(checked(), local(), network_);
+  perform(redial(checked(), local()));
 }
 
 void Roster::poll() {
   perform(on_poll(checked(), local(), own_ack()));
+  forget_former_peers(peers_, local());
+  dial();
   const std::string why = lost_majority_text(peers_, local());
   if (!why.empty() && !has_lost_majority_) { life_.notice("no leader can be elected: " + why); }
   has_lost_majority_ = !why.empty();
@@ -79,6 +81,8 @@ void Roster::perform(const PeerEffects& effects) {
   for (const auto& effect : effects) {
     if (const auto* send = std::get_if<SendCheck>(&effect)) {
       static_cast<void>(network_.send(send->to, send->check));
+    } else if (const auto* target = std::get_if<DialTarget>(&effect)) {
+      network_.dial(target->name, target->addresses);
     } else if (const auto* disconnect = std::get_if<DisconnectPeer>(&effect)) {
       network_.disconnect(disconnect->peer);
     } else if (const auto* notice = std::get_if<LogNotice>(&effect)) {
@@ -100,6 +104,8 @@ LocalView Roster::local() const {
   view.leader = raft.leader();
   view.config_index = raft.configuration_index();
   view.commit_index = raft.commit_index();
+  view.is_settled = view.leader != raft::kNobody && view.config_index <= view.commit_index &&
+                    replica_.is_in_own_term(view.commit_index);
   return view;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -116,6 +117,7 @@ struct ClusterSettings {
   std::vector<std::string> ignored = {};  ///< ids of other clusters that never make this node refuse writes
   /// A member is stale once it has been behind, or out of contact, for this long without progress. 0 = never.
   std::uint32_t stale_after_ms = 5000;
+  std::map<std::string, std::string> peer_addresses = {};  ///< those in `peers`, by name
 };
 
 struct NodeConfig {

@@ -143,15 +143,13 @@ class PeerNetwork {
   /// Sends to the member `to` over the connection that this node dialled. Drops the message if that would queue more
   /// than kPeerQueueBytesMax.
   virtual Sent send(raft::NodeId to, wire::PeerMessage message) = 0;
-  /// `node` (a name) is a member: dial it at this host:port from now on, unless it is dialled already. A network that
-  /// reaches everybody does nothing here.
-  virtual void connect(const std::string& /*node*/, const std::string& /*address*/) {}
-  /// The member has moved: dial it at this host:port from now on, and stop dialling the old address.
-  virtual void moved(const std::string& /*node*/, const std::string& /*address*/) {}
+  /// From now on, dials `node` (a name) at these host:port in turn, until it responds. A connection to one of them
+  /// stays, and any other is closed. Without an address, the node is no longer dialled.
+  virtual void dial(const std::string& /*node*/, const std::vector<std::string>& /*addresses*/) {}
   /// Closes the connections to and from `node`, later. Both sides dial again.
   virtual void disconnect(raft::NodeId /*node*/) {}
-  /// The connection that this node dialled to `node` is up.
-  [[nodiscard]] virtual bool reaches(raft::NodeId /*node*/) const { return true; }
+  /// The address of the connection that this node dialled to `node`; empty if it is not up.
+  [[nodiscard]] virtual std::string reached_at(raft::NodeId /*node*/) const { return {}; }
   /// The names of those whose connections are plain although this node could prove who it is. Sorted.
   [[nodiscard]] virtual std::vector<std::string> plain_peers() const { return {}; }
   /// Whom this node dials in vain at the moment. Sorted by name.

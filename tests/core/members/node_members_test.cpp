@@ -9,8 +9,8 @@ namespace weir::broker::test {
 namespace {
 
 using testing::Contains;
+using testing::ElementsAre;
 using testing::HasSubstr;
-using testing::SizeIs;
 
 [[nodiscard]] raft::Entry config_entry(std::uint64_t index, std::uint64_t term, const wire::ConfigEntry& config) {
   raft::Entry entry{.index = raft::Index{index},
@@ -149,8 +149,10 @@ TEST(NodeMembers, OneThatMovedIsDialledWhereConfigSaysItIsNow) {
                                     .entries = {config_entry(3, 2, moved)},
                                     .read_context = {}});
   three.disk.finish_all();
-  ASSERT_THAT(three.network.moves, SizeIs(1)) << "and nobody else";
-  EXPECT_EQ(three.network.moves["n3"], "elsewhere:7401");
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("n3:7401", "elsewhere:7401")) << "the entry may be an old one";
+  three.node->peer_down(id_of("n3"));
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("elsewhere:7401"));
+  EXPECT_THAT(three.network.dialled["n2"], ElementsAre("n2:7401"));
 }
 
 TEST(NodeMembers, Fault034ItFallsBackToAConfigurationThatCameTogetherWithTheNext) {
@@ -172,9 +174,9 @@ TEST(NodeMembers, Fault034ItFallsBackToAConfigurationThatCameTogetherWithTheNext
                                     .entries = entries,
                                     .read_context = {}});
   three.disk.finish_all();
-  EXPECT_EQ(three.network.moves["n3"], "second:7401");
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("n3:7401", "second:7401"));
   three.follow(raft::Term{3}, 3, 2);
-  EXPECT_EQ(three.network.moves["n3"], "first:7401") << three.node->status().why;
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("n3:7401", "first:7401")) << three.node->status().why;
 }
 
 TEST(NodeMembers, AWriteToANodeThatWaitsIsRefusedAtOnceWithTheReason) {

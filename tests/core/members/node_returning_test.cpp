@@ -8,6 +8,7 @@ namespace weir::broker::test {
 namespace {
 
 using testing::Contains;
+using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
@@ -126,6 +127,15 @@ TEST(OlderCopy, Fault025AStrangersWordCountsForNothing) {
   EXPECT_THAT(three.damages, IsEmpty());
 }
 
+TEST(OlderCopy, Fault025AStrangerAtAMembersAddressGivesNoVoteBack) {
+  NodeFixture three;
+  three.join();
+  three.node->refused(id_of("n3"), refusal_by("n3", 3));
+  three.node->refused(id_of("n3"), {.hello = hello_of("n9", "other", 9), .refusal = "no"});
+  ask_for_vote(three);
+  EXPECT_EQ(count_sent<raft::RequestVoteReply>(three), 0U);
+}
+
 TEST(OlderCopy, Fault025GivesItsFolderUpForADecisionOfTheMajorityAlone) {
   NodeFixture three;
   three.join();
@@ -184,12 +194,13 @@ TEST(MovedMember, Fault081IsDialledWhereItSaysAndThenConfigSaysSoToo) {
   moved.http_address = "elsewhere:7400";
   three.network.unreachable = {id_of("n3")};
   three.node->peer_up(moved);
-  EXPECT_EQ(three.network.moves["n3"], "elsewhere:7401");
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("elsewhere:7401", "n3:7401"));
   const raft::Index before = three.node->status().last_index;
   go_on(three, 60);
   EXPECT_EQ(three.node->status().last_index, before) << "nobody has answered there yet";
 
   three.network.unreachable.clear();
+  three.network.responds_at[id_of("n3")] = "elsewhere:7401";
   three.node->peer_up(moved);
   go_on(three, 60);
   EXPECT_EQ(three.node->status().last_index, before.next()) << "once";
@@ -202,9 +213,13 @@ TEST(MovedMember, Fault081IsDialledWhereItSaysAndThenConfigSaysSoToo) {
 
 TEST(MovedMember, Fault081IsDialledWhereItSaysByANodeThatWasStartedWithItsOldAddress) {
   NodeFixture three;
+  three.adapt = [](NodeConfig& config) { config.cluster.peer_addresses = {{"n3", "old:7401"}}; };
+  three.restart();
   three.network.unreachable = {id_of("n3")};
   three.join();
-  EXPECT_EQ(three.network.moves["n3"], "n3:7401") << "as CONFIG says, too";
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("n3:7401", "old:7401"));
+  three.node->peer_down(id_of("n3"));
+  EXPECT_THAT(three.network.dialled["n3"], ElementsAre("old:7401", "n3:7401")) << "as CONFIG says, too";
 }
 
 TEST(MovedMember, Fault081OneThatIsReachedWhereItWasStaysThere) {
@@ -213,10 +228,11 @@ TEST(MovedMember, Fault081OneThatIsReachedWhereItWasStaysThere) {
   three.lead();
   wire::Hello moved = hello_of("n3", "c", 3);
   moved.raft_address = "elsewhere:7401";
+  three.network.responds_at[id_of("n3")] = "n3:7401";
   three.node->peer_up(moved);
   const raft::Index before = three.node->status().last_index;
   go_on(three, 60);
-  EXPECT_THAT(three.network.moves, IsEmpty());
+  EXPECT_THAT(three.network.dialled["n3"], Contains("n3:7401"));
   EXPECT_EQ(three.node->status().last_index, before);
 }
 

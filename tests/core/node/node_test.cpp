@@ -490,7 +490,7 @@ TEST(Node, AddsPromotesAndRemovesMembersOneAtATime) {
   };
   EXPECT_EQ(ask(MemberAction::add, "n4"), "4") << "nobody has heard of it";
   three.node->peer_up(hello_of("n4", "", 4, {"n1", "n2", "n3", "n4"}));
-  EXPECT_EQ(three.network.dialled.at("n4"), "n4:7401");
+  EXPECT_EQ(three.network.dialled.at("n4"), std::vector<std::string>{"n4:7401"});
   EXPECT_EQ(ask(MemberAction::add_learner, "n4"), "done");
   EXPECT_EQ(three.node->status().members.at(3).kind, wire::MemberKind::learner);
   EXPECT_EQ(ask(MemberAction::add, "n4"), "3");

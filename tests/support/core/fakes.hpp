@@ -49,10 +49,16 @@ class FakeNetwork final : public PeerNetwork {
     sent.emplace_back(to, std::move(message));
     return Sent::queued;
   }
-  void connect(const std::string& node, const std::string& address) override { dialled[node] = address; }
-  void moved(const std::string& node, const std::string& address) override { moves[node] = address; }
+  void dial(const std::string& node, const std::vector<std::string>& addresses) override {
+    dialled[node] = addresses;
+    if (addresses.empty()) { dialled.erase(node); }
+  }
   void disconnect(raft::NodeId node) override { disconnected.insert(node); }
-  [[nodiscard]] bool reaches(raft::NodeId node) const override { return !unreachable.contains(node); }
+  [[nodiscard]] std::string reached_at(raft::NodeId node) const override {
+    if (unreachable.contains(node)) { return {}; }
+    const auto known = responds_at.find(node);
+    return known == responds_at.end() ? "proxy:" + std::to_string(node.value) : known->second;
+  }
   /// What was sent of one kind, oldest first, forgotten with all else.
   template <class Message>
   std::vector<std::pair<raft::NodeId, Message>> take() {
@@ -65,8 +71,8 @@ class FakeNetwork final : public PeerNetwork {
   std::vector<std::pair<raft::NodeId, wire::PeerMessage>> sent;
   std::set<raft::NodeId> unreachable;
   std::set<raft::NodeId> disconnected;
-  std::map<std::string, std::string> dialled;
-  std::map<std::string, std::string> moves;
+  std::map<std::string, std::vector<std::string>> dialled;
+  std::map<raft::NodeId, std::string> responds_at;
 };
 
 /// Everything waits in a queue of its own until the test finishes it.
