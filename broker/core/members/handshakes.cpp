@@ -59,12 +59,14 @@ void remember_stranger(PeerTable& peers, const wire::Hello& hello) {
 
 /// FAULTS 25: a majority may depend on entries that this member has acknowledged and no longer has. It therefore does
 /// not count until it returns empty.
-[[nodiscard]] HelloDecision check_data(PeerRow& row, const wire::Hello& hello) {
+[[nodiscard]] HelloDecision check_data(PeerRow& row, const LocalView& local, const wire::Hello& hello) {
   const auto why = row.history.contradiction(hello);
   if (!why) {
     row.older_copy.reset();
     return {};
   }
+  // A process that has ended is contradicted by its successor. One that runs calls again.
+  if (local.was_paused) { return {.refusal = late_hello_text(hello.node)}; }
   HelloDecision decision{.refusal = older_copy_text(hello.node, *why)};
   if (!row.older_copy) { decision.effects.emplace_back(LogNotice{decision.refusal}); }
   row.older_copy = PeerRow::OlderCopy{.incarnation = hello.incarnation, .why = *why};
@@ -80,7 +82,7 @@ HelloDecision on_callee(PeerTable& peers, const LocalView& local, const wire::He
     return {.refusal = *std::move(why)};
   }
   const auto known = peers.find(wire::node_id(callee.node));
-  return known == peers.end() ? HelloDecision{} : check_data(known->second, callee);
+  return known == peers.end() ? HelloDecision{} : check_data(known->second, local, callee);
 }
 
 HelloDecision on_caller(PeerTable& peers, const LocalView& local, const wire::Hello& caller) {

@@ -9,6 +9,10 @@ std::string older_copy_text(const std::string& name, const std::string& why) {
          "it does not start over, stop it, remove the folder and start it empty";
 }
 
+std::string late_hello_text(const std::string& name) {
+  return "the hello of '" + name + "' may have waited during a pause; the next handshake decides";
+}
+
 std::string still_connected_text(const wire::Hello& member) {
   return "another process of '" + member.node + "' is still connected, from " + member.raft_address +
          "; this one is accepted if that one does not respond";

@@ -76,6 +76,8 @@ struct LocalView {
   const Self& self;
   const Members& members;
   wire::Level level = wire::Level::first;
+  /// This process has just resumed from a pause. Hellos have waited meanwhile, and their senders may have ended.
+  bool was_paused = false;
   bool has_log = false;  ///< if not, the rest is empty
   bool leads = false;
   raft::NodeId leader = raft::kNobody;

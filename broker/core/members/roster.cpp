@@ -11,16 +11,24 @@
 #include "raft/check.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// Two periods of the poll. In less time, no peer restarts and has its acknowledgements reported.
+constexpr std::uint64_t kPauseTicks = 40;
+/// Handshakes that have waited are read within this time.
+constexpr std::uint32_t kWaryMs = 1'000;
+
+}  // namespace
 
 std::expected<void, std::string> Roster::judge(const wire::Hello& callee) {
-  HelloDecision decision = on_callee(checked(), local(), callee);
+  HelloDecision decision = on_callee(checked(), local_for_hello(), callee);
   perform(decision.effects);
   if (decision.refusal.empty()) { return {}; }
   return std::unexpected(std::move(decision.refusal));
 }
 
 wire::Welcome Roster::welcome(const wire::Hello& caller) {
-  HelloDecision decision = on_caller(checked(), local(), caller);
+  HelloDecision decision = on_caller(checked(), local_for_hello(), caller);
   perform(decision.effects);
   return {.hello = self_.hello(),
           .refusal = std::move(decision.refusal),
@@ -63,6 +71,8 @@ void Roster::dial() {
 }
 
 void Roster::poll() {
+  if (has_missed_polls()) { wary_until_us_ = clock_.deadline_us(kWaryMs); }
+  polled_us_ = clock_.steady_us();
   perform(on_poll(checked(), local(), own_ack()));
   forget_former_peers(peers_, local());
   dial();
@@ -107,6 +117,16 @@ LocalView Roster::local() const {
   view.is_settled = view.leader != raft::kNobody && view.config_index <= view.commit_index &&
                     replica_.is_in_own_term(view.commit_index);
   return view;
+}
+
+LocalView Roster::local_for_hello() const {
+  LocalView view = local();
+  view.was_paused = clock_.steady_us() < wary_until_us_ || has_missed_polls();
+  return view;
+}
+
+bool Roster::has_missed_polls() const {
+  return polled_us_ && clock_.steady_us() - *polled_us_ > kPauseTicks * self_.config().tick_ms * 1'000;
 }
 
 std::optional<wire::MemberAck> Roster::own_ack() const {

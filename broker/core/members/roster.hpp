@@ -60,6 +60,8 @@ class Roster {
 
  private:
   [[nodiscard]] PeerTable& checked();
+  [[nodiscard]] LocalView local_for_hello() const;
+  [[nodiscard]] bool has_missed_polls() const;
   void perform(const PeerEffects& effects);
   [[nodiscard]] std::optional<wire::MemberAck> own_ack() const;
 
@@ -71,7 +73,9 @@ class Roster {
   const Clock& clock_;
   Life& life_;
   PeerTable peers_;
-  bool has_lost_majority_ = false;  ///< at the last poll
+  std::optional<std::uint64_t> polled_us_;
+  std::uint64_t wary_until_us_ = 0;  ///< after a pause: by then, the hellos that have waited are read
+  bool has_lost_majority_ = false;   ///< at the last poll
 };
 
 }  // namespace weir::broker

@@ -125,6 +125,26 @@ TEST_F(MemberChecks, APauseOfThisNodeMakesNoMemberSilent) {
   EXPECT_THAT(three_.node->welcome(image()).refusal, HasSubstr("still connected"));
 }
 
+TEST_F(MemberChecks, AHelloThatWaitedDuringAPauseIsRefusedButCountsAgainstNobody) {
+  join();
+  three_.obedient = {};
+  run(20);
+  three_.node->peer_down(id_of("n3"));
+  three_.clock.pass_ms(3'000);
+  report();  // of the process that has followed the caller
+  for (int poll = 0; poll < 3; ++poll) {
+    const wire::Welcome answer = three_.node->welcome(image());
+    EXPECT_THAT(answer.refusal, HasSubstr("pause"));
+    EXPECT_TRUE(answer.older_copy) << "if it runs, it must not vote";
+    EXPECT_FALSE(three_.node->judge(image()));
+    run(20);
+  }
+  EXPECT_EQ(n3().why, "");
+  EXPECT_THAT(three_.notices, testing::Not(testing::Contains(HasSubstr("older copy"))));
+  run(kSecond);
+  EXPECT_THAT(three_.node->welcome(image()).refusal, HasSubstr("older copy")) << "so it does run";
+}
+
 TEST_F(MemberChecks, AnOpenConnectionClearsNobodyButAResponseDoes) {
   join();
   three_.obedient = {};  // as the leader, it would replace n3
