@@ -53,6 +53,7 @@ NodeStatus Node::status() const {
   status.applied_index = parts_->state.applied_index();
   status.position = parts_->state.last_position();
   status.caught_up = parts_->chores.readiness.has_caught_up();
+  status.contact.is_joining = parts_->chores.readiness.is_joining();
   status.compared_index = parts_->agreement.digest().compared_index();
   status.level = parts_->levels.status();
   status.writes_refused = parts_->why_writes_refused();

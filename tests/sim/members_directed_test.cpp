@@ -102,6 +102,15 @@ TEST(Members, Fault024AFounderIsBroughtBackByALeaderThatItWasNotStartedWith) {
   EXPECT_EQ(script.read(wiped), (std::vector<std::string>{"a"}));
 }
 
+TEST(Members, Fault024AnEmptiedMemberIsReadyOnlyOnceItVotes) {
+  Script script(3, bring_back);
+  EXPECT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
+  SimNode& wiped = script.follower();
+  wipe(wiped);
+  ASSERT_TRUE(script.run_until([&] { return wiped.node().status().is_ready(); }));
+  EXPECT_EQ(wiped.node().status().members.at(wiped.place()).kind, MemberKind::voter);
+}
+
 TEST(Members, Fault034OneThatLagsFollowsALeaderThatItKnewAsAStranger) {
   Script script(3, bring_back, 1);
   SimNode& spare = script.node(3);

@@ -45,6 +45,11 @@ bool Readiness::take(const raft::ReadConfirmed& read) {
   return true;
 }
 
+bool Readiness::is_joining() const {
+  const wire::Member* self = node_.members.find(node_.self.id());
+  return self != nullptr && self->kind == wire::MemberKind::joining;
+}
+
 void Readiness::leader_is_sending() {
   // Subscribers get nothing from a snapshot until all of it is here.
   if (!node_.replica.raft().snapshot_progress() && !node_.replica.disk_is_stalled()) { watch_.moved(); }
@@ -56,8 +61,8 @@ wire::Readiness Readiness::own() const {
   if (staleness() != Staleness::none) {
     return staleness() == Staleness::stale ? wire::Readiness::stale : wire::Readiness::lagging;
   }
-  const bool serves = node_.life.phase() == Phase::running && has_caught_up_ && !node_.refuses_writes() &&
-                      node_.replica.raft().leader() != raft::kNobody;
+  const bool serves = node_.life.phase() == Phase::running && has_caught_up_ && !is_joining() &&
+                      !node_.refuses_writes() && node_.replica.raft().leader() != raft::kNobody;
   return serves ? wire::Readiness::ready : wire::Readiness::unready;
 }
 

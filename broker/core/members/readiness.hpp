@@ -42,6 +42,8 @@ class Readiness {
   /// Since its start, the node has applied everything that was committed when it first heard of a leader.
   void caught_up() { has_caught_up_ = true; }
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  /// Whoever restarts members one by one must not take this one for a voter yet.
+  [[nodiscard]] bool is_joining() const;
   /// False: it answers no probe, but another read.
   bool take(const raft::ReadConfirmed& read);
   /// A large message from the leader is arriving, behind which the answer to a probe may wait.

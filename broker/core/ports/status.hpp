@@ -78,6 +78,7 @@ struct LeaderContact {
   Staleness staleness = Staleness::none;
   std::uint64_t lag_ms = 0;                             ///< all that was committed this long ago is applied here
   std::optional<raft::SnapshotProgress> snapshot = {};  ///< that this node is receiving
+  bool is_joining = false;                              ///< the leader has yet to make this node a voter
 };
 
 /// What a node knows of its bucket (docs/design/packs.md#the-bucket). All is 0 without one.
@@ -175,7 +176,7 @@ struct NodeStatus {
 
   /// What /readyz says.
   [[nodiscard]] bool is_ready() const {
-    return phase == Phase::running && leader && caught_up && writes_refused.empty() &&
+    return phase == Phase::running && leader && caught_up && !contact.is_joining && writes_refused.empty() &&
            contact.staleness == Staleness::none;
   }
 };

@@ -268,6 +268,7 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
     return not_ready(staleness == Staleness::stale ? "stale" : "lagging",
                      staleness_text(staleness, status.contact.lag_ms));
   }
+  if (status.contact.is_joining) { return not_ready("catching-up", "waiting for the leader to make it a voter"); }
   Response response{.content_type = "application/json"};
   JsonObject object(response.body);
   object.raw("ready", "true").text("node", status.name).text("role", raft::to_string(status.role));
