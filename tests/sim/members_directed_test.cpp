@@ -111,6 +111,40 @@ TEST(Members, Fault024AnEmptiedMemberIsReadyOnlyOnceItVotes) {
   EXPECT_EQ(wiped.node().status().members.at(wiped.place()).kind, MemberKind::voter);
 }
 
+TEST(Members, Fault025VotersThatALearnerKnowsToBeOlderSayHowToGoOn) {
+  Script script(3, bring_back, 1);
+  script.world.alarms_expected = true;
+  SimNode& learner = script.node(3);
+  start_with_peers(learner, {"n1", "n2", "n3", "n4"});
+  script.run_for(kSecond);
+  ASSERT_EQ(script.change(script.leader(), MemberAction::add_learner, learner), "done");
+  script.run_for(kSecond);
+  std::vector<SimDisk> snapshots;
+  for (const std::size_t voter : {0U, 1U, 2U}) {
+    script.node(voter).crash();
+    snapshots.push_back(script.node(voter).image());
+    script.node(voter).start();
+  }
+  EXPECT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
+  script.run_for(3 * kSecond);
+  for (const std::size_t voter : {0U, 1U, 2U}) { script.node(voter).crash(); }
+  for (const std::size_t voter : {0U, 1U, 2U}) {
+    script.node(voter).put_back(snapshots[voter]);
+    script.node(voter).start();
+  }
+  script.run_for(3 * kSecond);
+  learner.crash();
+  script.run_for(3 * kSecond);
+  for (const std::size_t voter : {0U, 1U, 2U}) {
+    const broker::NodeStatus status = script.node(voter).node().status();
+    EXPECT_EQ(status.leader, std::nullopt) << "it would lack an acknowledged event";
+    EXPECT_THAT(status.contact.missing_because, HasSubstr("a learner (n4) has seen it with newer data"));
+  }
+  learner.wipe();
+  learner.start();
+  EXPECT_TRUE(script.run_until([&] { return script.node(0).node().status().leader.has_value(); }));
+}
+
 TEST(Members, Fault034OneThatLagsFollowsALeaderThatItKnewAsAStranger) {
   Script script(3, bring_back, 1);
   SimNode& spare = script.node(3);

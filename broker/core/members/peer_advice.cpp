@@ -46,9 +46,25 @@ std::string lost_majority_text(const PeerTable& peers, const LocalView& local) {
          "their last entries with `weir recover --data`, recover the one that has most, and add the others again";
 }
 
+std::string learner_ahead_text(const PeerTable& peers, const LocalView& local) {
+  if (local.leader != raft::kNobody) { return {}; }
+  std::string names;
+  for (const auto& [node, row] : peers) {
+    const wire::Member* member = local.members.find(node);
+    if (!row.forbids_vote() || member == nullptr) { continue; }
+    if (member->kind == wire::MemberKind::voter) { return {}; }
+    names += (names.empty() ? "" : ", ") + member->name;
+  }
+  if (names.empty()) { return {}; }
+  return "this node does not vote, because a learner (" + names +
+         ") has seen it with newer data. If all voters went back to snapshots, only that learner has the later events. "
+         "To keep them, run `weir recover` there. To give them up, start the learner empty";
+}
+
 std::string no_leader_text(const PeerTable& peers, const LocalView& local) {
   if (local.leader != raft::kNobody) { return {}; }
   std::string text = lost_majority_text(peers, local);
+  if (text.empty()) { text = learner_ahead_text(peers, local); }
   for (const auto& [node, row] : peers) {
     if (!row.refusal) { continue; }
     const std::string name = local.members.name_of(node);

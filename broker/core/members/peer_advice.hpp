@@ -20,6 +20,8 @@ namespace weir::broker {
 // --- why there is no leader
 /// Empty if there is a leader, or while a majority of the voters may still have their data.
 [[nodiscard]] std::string lost_majority_text(const PeerTable& peers, const LocalView& local);
+/// Empty if there is a leader, or unless learners alone forbid this node's vote.
+[[nodiscard]] std::string learner_ahead_text(const PeerTable& peers, const LocalView& local);
 /// Empty if there is a leader, or if the reason is not known.
 [[nodiscard]] std::string no_leader_text(const PeerTable& peers, const LocalView& local);
 /// "; n1 has not reached n2 for 4.1 s, n3 for 12.0 s", or nothing.

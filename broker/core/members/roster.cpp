@@ -76,9 +76,10 @@ void Roster::poll() {
   perform(on_poll(checked(), local(), own_ack()));
   forget_former_peers(peers_, local());
   dial();
-  const std::string why = lost_majority_text(peers_, local());
-  if (!why.empty() && !has_lost_majority_) { life_.notice("no leader can be elected: " + why); }
-  has_lost_majority_ = !why.empty();
+  std::string why = lost_majority_text(peers_, local());
+  if (why.empty()) { why = learner_ahead_text(peers_, local()); }
+  if (!why.empty() && !is_stuck_) { life_.notice("no leader can be elected: " + why); }
+  is_stuck_ = !why.empty();
 }
 
 PeerTable& Roster::checked() {

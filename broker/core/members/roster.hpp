@@ -75,7 +75,7 @@ class Roster {
   PeerTable peers_;
   std::optional<std::uint64_t> polled_us_;
   std::uint64_t wary_until_us_ = 0;  ///< after a pause: by then, the hellos that have waited are read
-  bool has_lost_majority_ = false;   ///< at the last poll
+  bool is_stuck_ = false;            ///< at the last poll, no leader could be elected without an operator
 };
 
 }  // namespace weir::broker
