@@ -37,6 +37,7 @@ enum class Feature : std::uint8_t {
   read_errors,   ///< before the run, a cluster of its own has reads that fail for a while
   // --- operators
   disk_images,  ///< images of the members' disks are booted
+  moves,        ///< before the run, the members of a cluster of its own move, lose their disks and are replaced
   // --- clients
   topic_changes,
   delays,

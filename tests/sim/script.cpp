@@ -17,8 +17,8 @@ Script::Script(std::size_t founder_count, Adapt adapt, std::size_t spare_count, 
   for (const auto& node : world.nodes) { node->start(); }
 }
 
-Script::Script(const Settings& settings, std::size_t founder_count, Adapt adapt)
-    : world(settings, {}, founder_count, Dice(settings.seed), 0) {
+Script::Script(const Settings& settings, std::size_t founder_count, Adapt adapt, std::size_t spare_count)
+    : world(settings, {}, founder_count, Dice(settings.seed), spare_count) {
   world.network->calm_down();
   world.calm_disks = true;
   world.adapt = std::move(adapt);

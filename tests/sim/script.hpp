@@ -29,7 +29,7 @@ class Script {
   explicit Script(std::size_t founder_count = 3, Adapt adapt = nullptr, std::size_t spare_count = 0,
                   Bucket bucket = Bucket::none);
   /// Nodes with default settings but for `adapt`, whose chances come from this seed.
-  Script(const Settings& settings, std::size_t founder_count, Adapt adapt);
+  Script(const Settings& settings, std::size_t founder_count, Adapt adapt, std::size_t spare_count = 0);
 
   void run_for(std::uint64_t us);
   /// Returns false if the condition did not become true within `us`.

@@ -256,6 +256,8 @@ void SimNode::set_peers(std::vector<std::string> peers) {
 void SimNode::move_to(const std::string& address) {
   WEIR_CHECK(!running());
   world_.history.say([&] { return name_ + " moves to " + address; });
+  // The broker rejects `peers` that have an address twice.
+  std::erase_if(peer_addresses_, [&address](const auto& peer) { return peer.second == address; });
   address_ = peer_addresses_[name_] = address;
 }
 

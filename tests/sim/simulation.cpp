@@ -13,6 +13,7 @@
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/limping.hpp"
+#include "tests/sim/moves.hpp"
 #include "tests/sim/read_errors.hpp"
 #include "tests/sim/setup.hpp"
 #include "tests/sim/sim_bucket.hpp"
@@ -197,6 +198,9 @@ Result Simulation::run() {
   }
   if (has(Feature::read_errors) && world_.settings.mistake == Mistake::none) {
     if (auto found = ReadErrors(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
+  }
+  if (has(Feature::moves) && world_.settings.mistake == Mistake::none) {
+    if (auto found = Moves(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
   }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
