@@ -1,8 +1,6 @@
 #include "clients/cli/base/read.hpp"
 
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 
 #include "clients/cli/base/print_events.hpp"
 #include "clients/cli/base/text_format.hpp"

@@ -1,8 +1,6 @@
 #include "clients/cli/events/sub.hpp"
 
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 #include <optional>
 #include <utility>
 #include <variant>

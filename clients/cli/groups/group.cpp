@@ -1,8 +1,6 @@
 #include "clients/cli/groups/group.hpp"
 
-#include <CLI/App.hpp>
-#include <CLI/Config.hpp>
-#include <CLI/Formatter.hpp>
+#include <CLI/CLI.hpp>
 #include <charconv>
 #include <cstdint>
 #include <optional>
