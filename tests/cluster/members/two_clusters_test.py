@@ -139,6 +139,22 @@ class TwoClusters(unittest.TestCase):
         founder.restart()
         cluster.wait_for_position(2)
 
+    def test_another_cluster_may_have_the_address_of_a_removed_member(self):
+        cluster = self.enterContext(Cluster(3))
+        leader = cluster.wait_for_leader()
+        removed, follower = cluster.others(leader)
+        weir("cluster", "remove", removed.name, "--server", leader.http_address)
+        removed.terminate()
+        removed.wipe()
+        removed.peers = f"{removed.name}={removed.raft_address}"
+        cluster.wait_for_leader([removed.start()])
+        wait_until_stored(leader, "early")
+        # A node that still dialled the address would have met the other cluster when this event arrives.
+        self.assertLess(leader.client.publish(TOPIC, "late", "late", delay="2s").status, 300)
+        wait_until(lambda: "late" in ids_on(follower), 30, "the delayed event comes", every_s=0.1)
+        for broker in leader, follower, removed:
+            wait_for_status(broker, lambda state: "cluster_warnings" not in state, "no other cluster is in contact")
+
     def test_doctor_notices_nodes_that_do_not_know_of_each_other(self):
         cluster = self.enterContext(Cluster(2, start=False))
         for broker in cluster:
