@@ -25,7 +25,10 @@ export async function readToken(path) {
   // Not a literal, so that bundlers for browsers leave it alone.
   const module = "node:fs/promises";
   const {readFile} = await import(/* webpackIgnore: true */ /* @vite-ignore */ module);
-  const token = await readFile(path, "utf8");
+  const token = await readFile(path, "utf8").catch((/** @type {{code?: string}} */ error) => {
+    const isToken = /^\s*(Bearer )?(weir_|eyJ)\S{32}/.test(String(path));
+    throw isToken ? new Error(`${error.code}: tokenFile must name a file, not be the token`) : error;
+  });
   if (token.trim() === "") throw new Error(`${path} is empty`);
   return token;
 }

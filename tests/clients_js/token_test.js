@@ -5,6 +5,7 @@ import {AsyncLocalStorage} from "node:async_hooks";
 import {rmSync, writeFileSync} from "node:fs";
 import {join} from "node:path";
 import {test} from "node:test";
+import {inspect} from "node:util";
 
 import {connect} from "../../clients/js/weir.js";
 import {temporaryFolder} from "./cluster.js";
@@ -27,6 +28,13 @@ test("a token file is read again, and survives the moment of its replacement", a
     await weir.publish("a", 1);
   }
   assert.deepEqual(asked.map(tokenOf), ["one", "one", "one", "two"]);
+});
+
+test("a token that is given in place of its file is in no error", async () => {
+  const weir = connect({servers, tokenFile: `weir_ops_${"hush".repeat(8)}`, fetch: fakeBroker(stored).fetch});
+  const error = await weir.publish("a", 1).catch((caught) => caught);
+  assert.match(error.message, /ENOENT: tokenFile must name a file/);
+  assert.doesNotMatch(inspect(error, {depth: null}), /hush/);
 });
 
 test("after a 401 the request is sent once more, if there is another token", async () => {

@@ -90,6 +90,8 @@ class Where(unittest.TestCase):
             self.assertNotIn(TOKEN, str(caught.exception))
         with self.assertRaisesRegex(ValueError, "No such file"):
             self.settings(WEIR_TOKEN_FILE=str(self.folder / "missing"))
+        with self.assertRaisesRegex(ValueError, "^WEIR_TOKEN_FILE: <hidden: may be a secret>: No such file"):
+            self.settings(WEIR_TOKEN_FILE=TOKEN)
 
     def test_a_file_without_certificates_is_reported_at_once(self):
         path = self.file(b"no certificate")

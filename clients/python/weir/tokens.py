@@ -4,6 +4,7 @@ token."""
 import contextlib
 import math
 import os
+import re
 
 from weir.addresses import bare
 from weir.transport import Transport
@@ -13,6 +14,7 @@ FilePath = str | os.PathLike[str]
 
 # Twice the longest JWT: a larger file is another file.
 TOKEN_FILE_BYTES_MAX = 32 * 1024
+LIKE_A_TOKEN = re.compile(r"\s*(Bearer )?(weir_|eyJ)\S{32}")
 
 
 class Token:
@@ -46,7 +48,8 @@ class FileToken(Token):
 
     def __init__(self, path: FilePath, origin: str) -> None:
         self._path = os.path.abspath(path)  # daemons change their directory
-        self._origin = f"{origin}: {os.fspath(path)}"
+        name = os.fsdecode(path)
+        self._origin = f"{origin}: {'<hidden: may be a secret>' if LIKE_A_TOKEN.match(name) else name}"
         self._version = self._stat()
         super().__init__(read_token(self._path, self._origin))
         # A pipe, as from a shell's <(...), can be read only once.
