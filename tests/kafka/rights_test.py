@@ -300,6 +300,7 @@ class Connections(unittest.TestCase):
         with KafkaCluster(1, tokens=True, flags=["--limit-connections", "50"]) as cluster:
             broker = cluster["n1"]
             port = cluster.kafka_port(broker)
+            cluster.create_token("ops", "admin")
             ann, bob = (cluster.create_token(name, "sub:**") for name in ("ann", "bob"))
             of_ann = []
             while len(of_ann) < 50:
