@@ -230,7 +230,7 @@ class Alerts(unittest.TestCase):
             refused = []
 
             def ask():
-                client = BrokerClient(broker.http_port, token=broker.client.token)
+                client = BrokerClient(broker.http_port)  # an admin would be served
                 try:
                     refused.append(client.get("/v1/topics", timeout=5).status)
                 except Unreachable:
