@@ -167,11 +167,11 @@ TEST_F(AtALimit, AFullTableIsCounted) {
   start();
   TestClient client(broker->port());
   for (std::size_t i = 0; i < kDefaultsMax; ++i) {
-    const Reply reply = client.request("PUT /v1/topics/t" + std::to_string(i) + "/**", kJson, R"({"max_age":"1h"})");
+    const Reply reply = client.request("PUT /v1/topics/t" + std::to_string(i) + "/**", kJson, R"({"compact":true})");
     ASSERT_LT(reply.status, 300U) << reply.body;
   }
   EXPECT_EQ(reached->count(Limit::topic_settings), 0U);
-  EXPECT_EQ(client.request("PUT /v1/topics/more/**", kJson, R"({"max_age":"1h"})").status, 429U);
+  EXPECT_EQ(client.request("PUT /v1/topics/more/**", kJson, R"({"compact":true})").status, 429U);
   EXPECT_EQ(reached->count(Limit::topic_settings), 1U);
 }
 
