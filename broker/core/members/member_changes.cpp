@@ -155,14 +155,15 @@ std::expected<void, ChangeRefusal> MemberChanges::set_duty(Duty duty) {
 
 // --- automatic
 
-/// Whoever restores or recovers a log cannot know at which address its node will be reached. The node adds that itself.
+/// Only a leader records addresses, so it records its own: when it has moved and another member responds, and after a
+/// restore or a recovery, which cannot know where the node will be reached.
 std::optional<wire::ConfigEntry> MemberChanges::with_own_address() const {
   wire::ConfigEntry next = members_.config();
   const auto self = std::ranges::find(next.members, self_.id(), &wire::Member::node);
-  if (self == next.members.end() || !self->raft_address.empty() || self_.config().raft_address.empty()) {
-    return std::nullopt;
-  }
-  self->raft_address = self_.config().raft_address;
+  const std::string& address = self_.config().raft_address;
+  if (self == next.members.end() || address.empty() || self->raft_address == address) { return std::nullopt; }
+  if (!self->raft_address.empty() && reachable().size() == 1) { return std::nullopt; }
+  self->raft_address = address;
   self->http_address = self_.config().http_address;
   return next;
 }
