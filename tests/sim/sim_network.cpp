@@ -203,6 +203,7 @@ void SimNetwork::welcome(std::uint64_t number, const wire::Welcome& answer) {
     return retry(from, to);
   }
   link.up = true;
+  link.callee_nonce = answer.hello.boot_nonce;
   link.backoff_ms = kBackoffMinMs;
   caller.node().peer_up(answer.hello);
 }
@@ -227,6 +228,13 @@ void SimNetwork::lose_callee(std::uint64_t number, std::size_t from, std::size_t
   if (link.connection != number || !link.up) { return; }
   link.up = false;
   world_.nodes[from]->node().peer_down(world_.nodes[to]->id());
+  // Like PeerPort: the peer has restarted, and has called while its old connection still seemed to be open.
+  const bool has_called = std::ranges::any_of(connections_, [&](const auto& each) {
+    const Connection& call = each.second;
+    return call.from == to && call.to == from && call.accepted && !call.broken &&
+           call.life.boot_nonce != link.callee_nonce;
+  });
+  if (has_called) { world_.nodes[from]->node().peer_up(world_.nodes[to]->node().hello()); }
   retry(from, to);
 }
 

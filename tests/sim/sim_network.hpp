@@ -68,9 +68,10 @@ class SimNetwork {
     bool up = false;
     std::uint64_t backoff_ms = 50;
     std::vector<std::string> addresses = {};
-    std::string address = {};  ///< of the latest attempt
-    std::size_t attempts = 0;  ///< since the addresses changed
-    bool is_dialling = false;  ///< an attempt is due or under way, or has succeeded
+    std::string address = {};        ///< of the latest attempt
+    std::size_t attempts = 0;        ///< since the addresses changed
+    std::uint64_t callee_nonce = 0;  ///< of the process that has responded
+    bool is_dialling = false;        ///< an attempt is due or under way, or has succeeded
   };
   struct Connection {
     std::size_t from = 0;
