@@ -1,6 +1,7 @@
 #include "tests/sim/moves.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "values/checksum.hpp"
@@ -66,6 +67,18 @@ void Moves::move(const std::vector<SimNode*>& nodes) {
     if (dice_.chance(1, 3)) { update_peers(*node); }
     node->start();
   }
+  if (nodes.size() == 1) { return; }
+  // Only the leader records an address, so the operator hands leadership to a member that both can find.
+  const auto has_moved = [&nodes](const SimNode* node) { return std::ranges::count(nodes, node) > 0; };
+  const SimNode* const stayed = *std::ranges::find_if_not(members_, has_moved);
+  wait_until_none([&]() -> std::string {
+    if (script_.world.network->are_connected(nodes.front()->place(), nodes.back()->place())) { return {}; }
+    if (SimNode* const asked = leader(); has_moved(asked)) {
+      asked->later(0, [asked, stayed] { std::ignore = asked->node().transfer_leadership(stayed->name()); });
+      script_.run_for(kSecond);
+    }
+    return nodes.front()->name() + " does not find " + nodes.back()->name();
+  });
 }
 
 /// It copies a log that has the former addresses. On another machine, it needs `peers` to find the others.
