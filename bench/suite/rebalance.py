@@ -209,12 +209,13 @@ def measure(consumers: int, trial: Trial) -> Figures:
         core_ms, took_ms = timer.lap()
         time.sleep(IDLE_S)
         idle_core_ms, idle_ms = timer.lap()
-        return {
+        figures: Figures = {
             CORE: (core_ms - idle_core_ms * took_ms / idle_ms) / count,
             "with idle, ms": core_ms / count,
             "takes, ms": took_ms / count,
             "elections": bed.term() - term,
         }
+    return figures
 
 
 def tables(options: Namespace) -> list[Table]:
