@@ -90,18 +90,18 @@ class Rebalance {
   void fail(Member& member, ConsumerError error);
 
   KafkaPhase phase_;
-  wire::KafkaGeneration generation_;              ///< without members
+  wire::KafkaGeneration generation_;  ///< without members
   GroupMembers members_;
-  std::size_t joined_count_ = 0;  ///< the members with a Member::join
+  std::size_t joined_count_ = 0;                  ///< the members with a Member::join
   std::map<std::string, std::uint64_t> invited_;  ///< ids that were given out, and until when they may join
   std::uint64_t now_ms_;
   std::uint64_t wake_ms_ = 0;
   std::uint64_t not_before_ms_ = 0;  ///< while preparing
   std::uint64_t deadline_ms_ = 0;    ///< while preparing or completing
   std::uint64_t last_store_ = 0;
-  bool is_storing_ = false;   ///< the outcome of last_store_ still matters
+  bool is_storing_ = false;         ///< the outcome of last_store_ still matters
   bool is_store_outdated_ = false;  ///< while storing: a static member has returned since that began
-  bool is_unstored_ = false;  ///< the group is empty, and the log does not say so yet
+  bool is_unstored_ = false;        ///< the group is empty, and the log does not say so yet
   Effects effects_;
 };
 
