@@ -8,6 +8,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import Broker, Cluster, free_ports, wait_until
+from commands import weir
 from workload import publish_numbered
 
 TOPIC = "orders/new"
@@ -93,6 +94,34 @@ class Returning(unittest.TestCase):
             leader.start()
             wait_until(lambda: self.is_whole(cluster, restored, stored + 1), 30, restored.log_text, 0.05)
             self.assertEqual(restored.client.read_all(TOPIC), follower.client.read_all(TOPIC))
+
+    def test_a_learner_keeps_what_the_voter_loses_with_a_snapshot(self):  # FAULTS 25
+        with Cluster(1) as cluster:
+            voter = cluster.wait_for_leader()
+            learner = cluster.new_broker("n2")
+            cluster.brokers.append(learner.start())
+            add = ("POST", "/v1/cluster/members", '{"node":"n2","action":"add-learner"}')
+            wait_until(lambda: voter.client.request(*add).status == 200, 30, "the learner is added", 0.1)
+            snapshot = image_of(voter).data
+            # The learner sees a later term with the first entry. Reports of the leader's log may come too late.
+            voter.restart()
+            cluster.wait_for_leader([voter])
+            cluster.wait_for_position(publish_numbered(voter, TOPIC, "x", 0, 1, 10))
+            ids = [event["id"] for event in voter.client.events(TOPIC)]
+            voter.kill()
+            shutil.rmtree(voter.data)
+            snapshot.rename(voter.data)
+            voter.start()
+            wait_until(lambda: "comes with an older copy" in learner.log_text(), 20, learner.log_text, 0.05)
+
+            voter.kill()
+            learner.terminate()
+            weir("recover", "--data", learner.data, "--yes")
+            learner.peers = f"n2={learner.raft_address}"
+            learner.start()
+            wait_until(lambda: self.is_whole(cluster, learner, 10), 30, learner.log_text, 0.05)
+            self.assertEqual([event["id"] for event in learner.client.events(TOPIC)], ids)
+            self.assertEqual(learner.client.publish(TOPIC, "x", "next").json()["offset"], 10)
 
     def test_at_another_address_it_is_found(self):  # FAULTS 81
         with Cluster(3) as cluster:
