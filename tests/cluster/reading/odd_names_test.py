@@ -58,7 +58,6 @@ BAD_NAMES = {
 }
 NOT_UTF8 = [b"a\xff", b"a\xc0\xaf", b"a\xed\xa0\x80", b"a\xe8\xaa"]
 BAD_GROUPS = ["注文", "ann@example.com", "a|b", "a,b"]
-LOG_VALUE_BYTES_MAX = 512
 NDJSON = "application/x-ndjson"
 CLOUD_EVENT = "application/cloudevents+json"
 
@@ -364,8 +363,7 @@ class Logs(NamesCase):
         self.assertTrue(self.broker.log_text().isascii())
         for name in self.names:
             request = f"PATCH {path_of('topics', name)}"
-            cut = request if len(request) <= LOG_VALUE_BYTES_MAX else f"{request[:LOG_VALUE_BYTES_MAX]}..."
-            self.assertIn(cut, [line["request"] for line in changes()])
+            self.assertIn(request, [line["request"] for line in changes()])
             self.assertIn(f'"{name[1:]}"', "".join(line["body"] for line in changes()))
 
 
