@@ -90,7 +90,9 @@ class Identity(unittest.TestCase):
             guest = cluster.follower()
             guest.kill()
             stranger = next(broker for broker in strangers if broker.name == guest.name)
-            stranger.kill()
+            strangers.wait_for_leader()
+            for broker in strangers:  # Its own members would find it at the new address, and might elect it.
+                broker.kill()
             stranger.http_port, stranger.raft_port, stranger.peers = guest.http_port, guest.raft_port, guest.peers
             stranger.client.port = guest.http_port
             term = cluster.wait_for_leader(cluster.others(guest)).status()["term"]
