@@ -112,7 +112,8 @@ void request_pages(const MDB_val& value) {
   // The kernel cuts a request to the device's read-ahead, which is usually of this size.
   constexpr std::size_t kRequestBytes = std::size_t{128} << 10U;
   const auto page_bytes = static_cast<std::size_t>(sysconf(_SC_PAGESIZE));
-  if (value.mv_size <= 2 * page_bytes) { return; }
+  // A fault maps the pages around it too, which is cheaper than a request if they are in the cache.
+  if (value.mv_size <= 4 * page_bytes) { return; }
   const std::size_t in_page = reinterpret_cast<std::uintptr_t>(value.mv_data) % page_bytes;
   char* const begin = static_cast<char*>(value.mv_data) - in_page;
   const std::size_t size = in_page + value.mv_size;
@@ -356,23 +357,21 @@ std::expected<std::optional<Row>, Error> Cursor::move_to(std::string_view key, u
   return Row{to_view(found_key), to_view(value)};
 }
 
-std::expected<std::optional<Row>, Error> Cursor::loaded(std::expected<std::optional<Row>, Error> row) const {
-  if (row && *row && !read_guarded([&] { touch(to_val((*row)->value)); })) {
-    return failure(*path_, "read", kUnreadable);
-  }
-  return row;
+std::expected<void, Error> load_mapped(const std::string& path, std::string_view bytes) {
+  if (!read_guarded([&] { touch(to_val(bytes)); })) { return failure(path, "read", kUnreadable); }
+  return {};
 }
 
 std::expected<std::optional<Row>, Error> Cursor::seek_at_or_before(std::string_view key) {
   auto at_or_after = move_to(key, MDB_SET_RANGE);
   if (!at_or_after) { return at_or_after; }
-  if (!*at_or_after) { return loaded(move_to({}, MDB_LAST)); }
-  if ((*at_or_after)->key == key) { return loaded(std::move(at_or_after)); }
-  return loaded(move_to({}, MDB_PREV));
+  if (!*at_or_after) { return move_to({}, MDB_LAST); }
+  if ((*at_or_after)->key == key) { return at_or_after; }
+  return move_to({}, MDB_PREV);
 }
 
 std::expected<std::optional<Row>, Error> Cursor::next() {
-  return loaded(move_to({}, MDB_NEXT));
+  return move_to({}, MDB_NEXT);
 }
 
 std::expected<std::optional<std::string_view>, Error> Txn::get(std::string_view key) const {

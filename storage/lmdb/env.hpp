@@ -102,7 +102,12 @@ class Env {
   std::uint64_t aside_ = 0;        ///< what set_aside() has answered last
 };
 
-/// Walks the rows of a transaction in key order (bytes compared as unsigned).
+/// Brings a part of a row's value into memory. A page that the disk cannot read is an error here, and a signal to
+/// anybody who uses it without this call. `path` names the file in the error.
+[[nodiscard]] std::expected<void, Error> load_mapped(const std::string& path, std::string_view bytes);
+
+/// Walks the rows of a transaction in key order (bytes compared as unsigned). It reads no page of a large value: see
+/// load_mapped().
 class Cursor {
  public:
   /// The last row with a key <= `key`.
@@ -116,10 +121,7 @@ class Cursor {
   };
   Cursor(const std::string& path, std::unique_ptr<MDB_cursor, Closer> cursor)
       : path_(&path), cursor_(std::move(cursor)) {}
-  /// Reads no page of a large value.
   [[nodiscard]] std::expected<std::optional<Row>, Error> move_to(std::string_view key, unsigned operation);
-  /// Brings the row's value into memory.
-  [[nodiscard]] std::expected<std::optional<Row>, Error> loaded(std::expected<std::optional<Row>, Error> row) const;
 
   const std::string* path_;
   std::unique_ptr<MDB_cursor, Closer> cursor_;

@@ -38,8 +38,9 @@ std::shared_ptr<const ChunkMaps::Map> ChunkMaps::map_of(const Key& key, std::uin
 }
 
 std::optional<Records> ChunkMaps::find(std::uint64_t segment_id, raft::Index chunk_first, std::string_view value,
-                                       raft::Index first, raft::Index last) const {
+                                       raft::Index first, raft::Index last, const Load& load) const {
   if (value.size() < kChunkHeaderSize || first < chunk_first || last < first) { return std::nullopt; }
+  if (load && !load(value.substr(0, kChunkHeaderSize))) { return std::nullopt; }
   const auto map = map_of({segment_id, chunk_first}, load_u64(value, 0));
   const std::string_view body = value.substr(kChunkHeaderSize);
   if (map == nullptr || body.size() < map->body_size || first > map->pieces.back().last) { return std::nullopt; }
@@ -47,11 +48,13 @@ std::optional<Records> ChunkMaps::find(std::uint64_t segment_id, raft::Index chu
   const auto to = std::ranges::lower_bound(map->pieces, std::min(last, map->pieces.back().last), {}, &Piece::last);
   const Piece before = from == map->pieces.begin() ? Piece{.last = chunk_first.prev()} : *std::prev(from);
   if (2 * (to->end - before.end) > map->body_size) { return std::nullopt; }
+  const std::string_view pieces = body.substr(before.end, to->end - before.end);
+  if (load && !load(pieces)) { return std::nullopt; }
   std::size_t begin = before.end;
   for (auto piece = from; piece <= to; begin = piece++->end) {
     if (xxh3(body.substr(begin, piece->end - begin)) != piece->checksum) { return std::nullopt; }
   }
-  return Records{.first = before.last.next(), .last = to->last, .bytes = body.substr(before.end, to->end - before.end)};
+  return Records{.first = before.last.next(), .last = to->last, .bytes = pieces};
 }
 
 }  // namespace weir::storage

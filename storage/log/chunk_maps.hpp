@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,15 +30,18 @@ struct Records {
 
 class ChunkMaps {
  public:
+  using Load = std::function<bool(std::string_view)>;
+
   /// `chunks_max`: by default the maps of 1 GiB of log, which take 6 MiB.
   explicit ChunkMaps(std::size_t chunks_max = 1024) : chunks_max_(chunks_max) {}
 
   /// The oldest map makes way.
   void add(const ChunkView& chunk);
   /// The pieces of `value` that hold the entries from `first` to `last`, as far as the chunk has them. nullopt: the
-  /// caller must verify the whole chunk, which is unknown, has changed, or is wanted for the most part.
+  /// caller must verify the whole chunk, which is unknown, has changed, or is wanted for the most part. `load` gets
+  /// each part of `value` before it is read, and says whether it can be.
   [[nodiscard]] std::optional<Records> find(std::uint64_t segment_id, raft::Index chunk_first, std::string_view value,
-                                            raft::Index first, raft::Index last) const;
+                                            raft::Index first, raft::Index last, const Load& load = nullptr) const;
 
  private:
   struct Piece {

@@ -87,9 +87,14 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
 // Verifies the wanted records of a row, and takes them off `wanted`.
 std::expected<std::string_view, Error> take_verified(const Segment& segment, const Row& row, Wanted& wanted) {
   const std::uint64_t id = segment.record.segment_id;
-  if (const auto known = wanted.maps.find(id, index_of_key(row.key), row.value, wanted.next, wanted.last)) {
-    return take_records(*known, wanted);
-  }
+  // Only the active segment is mapped.
+  const auto load = [&segment](std::string_view bytes) {
+    return segment.env ? load_mapped(segment.path(), bytes) : std::expected<void, Error>{};
+  };
+  const auto known = wanted.maps.find(id, index_of_key(row.key), row.value, wanted.next, wanted.last,
+                                      [&load](std::string_view bytes) { return load(bytes).has_value(); });
+  if (known) { return take_records(*known, wanted); }
+  if (auto loaded = load(row.value); !loaded) { return std::unexpected(std::move(loaded.error())); }
   const auto chunk = verify(row, segment.path(), id);
   if (!chunk) { return std::unexpected(chunk.error()); }
   if (chunk->header().first_index > wanted.next) {

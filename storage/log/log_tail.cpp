@@ -39,6 +39,9 @@ std::expected<ChunkView, Error> chunk_with(const Txn& txn, const std::string& pa
   if (!cursor) { return std::unexpected(std::move(cursor.error())); }
   auto row = cursor->seek_at_or_before(segment_key(index));
   if (!row) { return std::unexpected(std::move(row.error())); }
+  if (auto loaded = load_mapped(path, *row ? (*row)->value : std::string_view{}); !loaded) {
+    return std::unexpected(std::move(loaded.error()));
+  }
   return chunk_in(*row, path, index);
 }
 
