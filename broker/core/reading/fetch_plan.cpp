@@ -74,6 +74,8 @@ class PlannedRanges {
   /// The estimated size of what lies between this entry and the one that was added last.
   [[nodiscard]] std::size_t bytes_between(raft::Index index, std::size_t row) const {
     const std::uint64_t entries = std::max(index, last_index_) - std::min(index, last_index_) - 1;
+    // Looking at the rows misses the processor's cache, and cannot change the outcome.
+    if (entries * kEntryFrameBytes >= kGapBytesMax) { return kGapBytesMax; }
     return (entries * kEntryFrameBytes) +
            estimated_bytes(events_, std::min(row, last_row_) + 1, std::max(row, last_row_), kGapBytesMax);
   }

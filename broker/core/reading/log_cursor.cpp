@@ -89,7 +89,9 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
   // little memory here until it is looked up.
   std::vector<std::uint32_t> passed(events->topics().size());  ///< stored events, by topic
   std::vector<std::uint32_t> places(events->topics().size());  ///< in `parts`, counted from 1; 0 = not looked up yet
-  std::vector<Part> parts;
+  std::vector<Part> parts(1);  ///< the first stands for the topics that a comparison of names has ruled out
+  const Selector& selector = page_.selector();
+  const auto only = state_.topics().names_partitions(selector) ? selector.single_topic() : std::nullopt;
   const wire::PublishColumns& columns = events->columns();
   auto skipped = in_order<kDirection>(std::span(stored.skipped));
   auto skip = skipped.begin();
@@ -104,9 +106,12 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
       if (places[number] == 0) {
         if (looks == 0) { return; }
         --looks;
-        parts.push_back(look_up(events->topics()[number]));
-        places[number] = static_cast<std::uint32_t>(parts.size());
-        page_.expect(parts.back().count - std::min<std::size_t>(parts.back().count, passed[number]));
+        places[number] = 1;
+        if (!only || *only == events->topics()[number]) {
+          parts.push_back(look_up(events->topics()[number]));
+          places[number] = static_cast<std::uint32_t>(parts.size());
+          page_.expect(parts.back().count - std::min<std::size_t>(parts.back().count, passed[number]));
+        }
       }
       page_.move_to(place_past(kDirection, position));
       const Part& part = parts[places[number] - 1];
