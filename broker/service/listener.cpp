@@ -43,6 +43,21 @@ void turn_away(tcp::socket socket, const std::string& bytes) {
   socket.shutdown(tcp::socket::shutdown_send, ignored);
 }
 
+/// Every socket that is accepted has these options, without system calls of its own.
+void set_inherited_options(tcp::acceptor& acceptor, const ServiceConfig& config) {
+  Code ignored;
+  acceptor.set_option(tcp::no_delay(true), ignored);
+  // A client that vanished without closing acknowledges nothing (FAULTS 79). One that accepts no data has the same time
+  // limit.
+  set_tcp_option(acceptor.native_handle(), TCP_USER_TIMEOUT, static_cast<int>(config.limits.stalled_write_ms));
+  // A stream of bare payloads has no heartbeats that would need acknowledgement, so the kernel probes the client.
+  const int silence_s = std::max(1, static_cast<int>(config.limits.heartbeat_ms / 1000));
+  acceptor.set_option(asio::socket_base::keep_alive(true), ignored);
+  set_tcp_option(acceptor.native_handle(), TCP_KEEPIDLE, silence_s);
+  set_tcp_option(acceptor.native_handle(), TCP_KEEPINTVL, silence_s);
+  set_tcp_option(acceptor.native_handle(), TCP_NOTSENT_LOWAT, kUnsentBytesMax);
+}
+
 }  // namespace
 
 Listener::Listener(Port port, std::vector<std::shared_ptr<NetThread>> threads)
@@ -58,6 +73,7 @@ std::expected<std::uint16_t, std::string> Listener::start() {
   const tcp::endpoint endpoint(address, port_.number);
   acceptor_.open(endpoint.protocol(), ec);
   if (!ec) { acceptor_.set_option(asio::socket_base::reuse_address(true), ec); }
+  if (!ec) { set_inherited_options(acceptor_, server_->config); }
   if (!ec) { acceptor_.bind(endpoint, ec); }
   if (!ec) { acceptor_.listen(asio::socket_base::max_listen_connections, ec); }
   const std::uint16_t number = ec ? std::uint16_t{0} : acceptor_.local_endpoint(ec).port();
@@ -80,17 +96,6 @@ bool Listener::full() const {
 }
 
 void Listener::hand_over(tcp::socket socket, std::size_t number) {
-  Code ignored;
-  socket.set_option(tcp::no_delay(true), ignored);
-  // A client that vanished without closing acknowledges nothing (FAULTS 79). One that accepts no data has the same time
-  // limit.
-  set_tcp_option(socket.native_handle(), TCP_USER_TIMEOUT, static_cast<int>(server_->config.limits.stalled_write_ms));
-  // A stream of bare payloads has no heartbeats that would need acknowledgement, so the kernel probes the client.
-  const int silence_s = std::max(1, static_cast<int>(server_->config.limits.heartbeat_ms / 1000));
-  socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  set_tcp_option(socket.native_handle(), TCP_KEEPIDLE, silence_s);
-  set_tcp_option(socket.native_handle(), TCP_KEEPINTVL, silence_s);
-  set_tcp_option(socket.native_handle(), TCP_NOTSENT_LOWAT, kUnsentBytesMax);
   // Counted before the next connection is accepted, so that the limit is exact.
   server_->metrics.connections_open.fetch_add(1, std::memory_order_relaxed);
   const auto& thread = threads_[number % threads_.size()];
