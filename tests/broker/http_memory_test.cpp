@@ -175,17 +175,36 @@ TEST(ReadTurns, ThousandsWhoComeAtOnceWaitForEachOtherAlone) {
   }
   std::vector<int> begun;
   std::vector<ReadTurns::Place> places;
-  for (int number = 1; number <= 4; ++number) {
+  for (int number = 1; number <= 10; ++number) {
     turns->ask(ReadTurn::start, [&, number](ReadTurns::Place place) {
       begun.push_back(number);
       places.push_back(std::move(place));
     });
   }
-  EXPECT_THAT(begun, ElementsAre(1, 2)) << "two at a time, however many others read";
+  EXPECT_THAT(begun, ElementsAre(1, 2, 3, 4, 5, 6, 7, 8)) << "eight at a time, however many others read";
   boost::asio::post(net, [&] { begun.push_back(100); });  // a publish
   places.clear();
   net.poll();
-  EXPECT_THAT(begun, ElementsAre(1, 2, 100, 3, 4));
+  EXPECT_THAT(begun, ElementsAre(1, 2, 3, 4, 5, 6, 7, 8, 100, 9, 10));
+}
+
+TEST(ReadTurns, FirstReadsAreSmallWhenSeveralShareTheWayToTheCore) {
+  boost::asio::io_context net;
+  const auto turns = std::make_shared<ReadTurns>(net.get_executor());
+  std::vector<ReadTurns::Place> places;
+  std::vector<std::uint64_t> sizes;
+  for (int i = 0; i < 20; ++i) {
+    turns->ask(ReadTurn::first, [&](ReadTurns::Place place) {
+      sizes.push_back(turns->size({.events = 1000, .bytes = kMiB}).events);
+      places.push_back(std::move(place));
+    });
+  }
+  EXPECT_THAT(sizes, ElementsAre(1000, 1000, 256, 256, 256, 256, 256, 256));
+  int others = 0;
+  for (const ReadTurn turn : {ReadTurn::start, ReadTurn::memory, ReadTurn::disk}) {
+    turns->ask(turn, [&](const ReadTurns::Place& /*place*/) { ++others; });
+  }
+  EXPECT_EQ(others, 3) << "nobody else waits for them";
 }
 
 TEST(ReadTurns, ANewReaderOfOldEventsWaitsForItsTurn) {
@@ -195,7 +214,7 @@ TEST(ReadTurns, ANewReaderOfOldEventsWaitsForItsTurn) {
     start.last_position = Position{9};
     return first_turn(start);
   };
-  EXPECT_EQ(turn_after(3), ReadTurn::memory) << "a thousand that begin together would all be first";
+  EXPECT_EQ(turn_after(3), ReadTurn::first) << "a thousand that begin together would all be first";
   EXPECT_EQ(turn_after(9), ReadTurn::none);
 }
 

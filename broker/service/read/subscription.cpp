@@ -234,7 +234,7 @@ asio::awaitable<std::expected<OpenedRead, Failure>> open_read(std::shared_ptr<Cl
 
 ReadTurn first_turn(const ReadStart& start) {
   const bool is_behind = start.state.direction == Direction::backward || start.state.after < start.last_position;
-  return is_behind ? ReadTurn::memory : ReadTurn::none;
+  return is_behind ? ReadTurn::first : ReadTurn::none;
 }
 
 Subscription::Subscription(OpenedRead opened)

@@ -12,8 +12,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// Two, so that the core reads for one reader while this thread encodes what the other got.
-constexpr std::size_t kAtOnce = 2;
+constexpr std::array kLineKinds{ReadTurn::start, ReadTurn::first, ReadTurn::memory, ReadTurn::disk};
 /// The size of a turn while others wait: about a tenth of a millisecond.
 constexpr ReadTurns::Size kSmall{.events = 256, .bytes = std::size_t{64} << 10U};
 /// How soon a reader that waits for room checks again. Room can become free on any thread.
@@ -28,7 +27,7 @@ constexpr std::size_t kOverdueMax = 32;
 std::optional<ReadTurns::Place> ReadTurns::take_at_once(ReadTurn turn) {
   if (turn == ReadTurn::none) { return Place{}; }
   Line& line = line_of(turn);
-  if (turn == ReadTurn::room || !line.waiting.empty() || line.taken == kAtOnce) { return std::nullopt; }
+  if (turn == ReadTurn::room || !line.waiting.empty() || line.taken == line.width) { return std::nullopt; }
   ++line.taken;
   return Place(shared_from_this(), turn);
 }
@@ -76,12 +75,12 @@ asio::awaitable<ReadTurns::Place> ReadTurns::take(std::shared_ptr<ReadTurns> tur
 }
 
 ReadTurns::Size ReadTurns::size(Size most) const {
-  if (waiting() == 0) { return most; }
+  if (waiting() == 0 && first_.taken <= kAtOnce) { return most; }
   return {.events = std::min(most.events, kSmall.events), .bytes = std::min(most.bytes, kSmall.bytes)};
 }
 
 std::size_t ReadTurns::waiting() const {
-  return lines_[0].waiting.size() + lines_[1].waiting.size() + without_room_.size();
+  return first_.waiting.size() + lines_[0].waiting.size() + lines_[1].waiting.size() + without_room_.size();
 }
 
 void ReadTurns::give_back(ReadTurn turn, std::uint64_t round) {
@@ -98,13 +97,13 @@ void ReadTurns::watch_turns() {
   overdue_check_.async_wait([weak = weak_from_this()](boost::system::error_code) {
     const auto self = weak.lock();
     if (!self) { return; }
-    for (const ReadTurn turn : {ReadTurn::start, ReadTurn::memory, ReadTurn::disk}) {
+    for (const ReadTurn turn : kLineKinds) {
       Line& line = self->line_of(turn);
       if (line.is_stuck && line.overdue + line.taken <= kOverdueMax) {
         line.overdue += std::exchange(line.taken, 0);
         ++line.round;
       }
-      line.is_stuck = line.taken == kAtOnce;
+      line.is_stuck = line.taken == line.width;
     }
     self->is_watching_ = false;
     self->next();
@@ -113,8 +112,11 @@ void ReadTurns::watch_turns() {
 }
 
 void ReadTurns::post_next() {
-  const auto can_go_on = [](const Line& line) { return line.taken < kAtOnce && !line.waiting.empty(); };
-  if (posted_ || (!can_go_on(starting_) && std::ranges::none_of(lines_, can_go_on))) { return; }
+  const auto can_go_on = [this](ReadTurn turn) {
+    const Line& line = line_of(turn);
+    return line.taken < line.width && !line.waiting.empty();
+  };
+  if (posted_ || std::ranges::none_of(kLineKinds, can_go_on)) { return; }
   posted_ = true;
   asio::post(net_, [weak = weak_from_this()] {
     const auto self = weak.lock();
@@ -125,9 +127,9 @@ void ReadTurns::post_next() {
 }
 
 void ReadTurns::next() {
-  for (const ReadTurn turn : {ReadTurn::start, ReadTurn::memory, ReadTurn::disk}) {
+  for (const ReadTurn turn : kLineKinds) {
     Line& line = line_of(turn);
-    while (line.taken < kAtOnce && !line.waiting.empty()) {
+    while (line.taken < line.width && !line.waiting.empty()) {
       Go go = std::move(line.waiting.front());
       line.waiting.pop_front();
       ++line.taken;

@@ -20,10 +20,11 @@ namespace weir::broker {
 /// What a reader must wait for before its next read.
 enum class ReadTurn : std::uint8_t {
   none = 0,    ///< nothing: it has caught up
-  memory = 1,  ///< a turn; it is new, or its last events were in memory
+  memory = 1,  ///< a turn; its last events were in memory
   disk = 2,    ///< a turn; its last events came from disk, which is slowed down while publishers are busy
   room = 3,    ///< a short pause, then a turn; its next event found no room
   start = 4,   ///< a turn among those that have just come, for which the core looks up where they begin
+  first = 5,   ///< a turn among those that have not read yet, most of whom have missed only a few events
 };
 
 class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
@@ -75,9 +76,15 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   [[nodiscard]] std::size_t waiting() const;
 
  private:
+  /// Two, so that the core reads for one reader while this thread encodes what the other got.
+  static constexpr std::size_t kAtOnce = 2;
+  /// A new reader's turns are mostly the way to the core and the disk, and back. Those of several share each wake-up.
+  static constexpr std::size_t kNewAtOnce = 8;
+
   /// The queue for one kind of read. Reads from memory do not wait for the disk, and new readers for neither.
   struct Line {
-    std::deque<Go> waiting;
+    std::size_t width;  ///< turns at one time
+    std::deque<Go> waiting = {};
     std::size_t taken = 0;    ///< turns of this round
     std::size_t overdue = 0;  ///< turns of earlier rounds that have not ended
     std::uint64_t round = 0;
@@ -85,7 +92,8 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   };
 
   [[nodiscard]] Line& line_of(ReadTurn turn) {
-    return turn == ReadTurn::start ? starting_ : lines_[turn == ReadTurn::disk ? 1 : 0];
+    if (turn == ReadTurn::start) { return starting_; }
+    return turn == ReadTurn::first ? first_ : lines_[turn == ReadTurn::disk ? 1 : 0];
   }
   /// Takes a turn if one is free and nobody is waiting for it.
   [[nodiscard]] std::optional<Place> take_at_once(ReadTurn turn);
@@ -97,8 +105,9 @@ class ReadTurns : public std::enable_shared_from_this<ReadTurns> {
   void next();
 
   boost::asio::any_io_executor net_;
-  std::array<Line, 2> lines_;
-  Line starting_;
+  std::array<Line, 2> lines_{{{.width = kAtOnce}, {.width = kAtOnce}}};
+  Line starting_{.width = kNewAtOnce};
+  Line first_{.width = kNewAtOnce};
   std::deque<Go> without_room_;
   boost::asio::steady_timer pause_;
   boost::asio::steady_timer overdue_check_;
