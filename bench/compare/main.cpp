@@ -16,13 +16,12 @@ namespace weir::bench::compare {
 
 namespace {
 
-enum class PeerKind : std::uint8_t { nats = 1, redis = 2, etcd = 3, rabbitmq = 4 };
+enum class PeerKind : std::uint8_t { nats = 1, redis = 2, etcd = 3 };
 
 std::optional<PeerKind> peer_of(std::string_view name) {
   if (name == "nats") { return PeerKind::nats; }
   if (name == "redis") { return PeerKind::redis; }
   if (name == "etcd") { return PeerKind::etcd; }
-  if (name == "rabbitmq") { return PeerKind::rabbitmq; }
   return std::nullopt;
 }
 
@@ -38,7 +37,7 @@ void add_options(CLI::App& app, Command& command) {
   BenchOptions& options = command.options;
   // Leaves room for ids, keys and headers within one HTTP/2 frame.
   constexpr std::size_t kPayloadMax = kFrameSizeMax / 2;
-  app.add_option("--peer", command.peer, "nats, redis, etcd or rabbitmq")->required();
+  app.add_option("--peer", command.peer, "nats, redis or etcd")->required();
   app.add_option("--server", command.server, "HOST:PORT of the leader")->required();
   app.add_option("--pids", command.pids, "Process ids of the servers, to measure their CPU time")->delimiter(',');
   app.add_option("--topic", options.topic, "Subject, stream, queue or prefix of the keys")->capture_default_str();
@@ -61,7 +60,6 @@ std::unique_ptr<PublishProtocol> make_protocol(PeerKind kind, const BenchOptions
                                                const client::Endpoint& server) {
   if (kind == PeerKind::nats) { return make_nats(options.topic, options.run); }
   if (kind == PeerKind::redis) { return make_redis(options.topic, options.ids); }
-  if (kind == PeerKind::rabbitmq) { return make_rabbitmq(options.topic); }
   return make_etcd(server, options.topic + "/", options.ids);
 }
 
@@ -98,8 +96,7 @@ int fail(std::string_view why) {
 
 int measure(Command& command) {
   const auto kind = peer_of(command.peer);
-  if (!kind) { return fail("--peer takes nats, redis, etcd or rabbitmq"); }
-  if (kind == PeerKind::rabbitmq && !command.no_ids) { return fail("rabbitmq does not deduplicate: use --no-ids"); }
+  if (!kind) { return fail("--peer takes nats, redis or etcd"); }
   const auto server = client::parse_endpoint(command.server);
   if (!server) { return fail(server.error().text); }
   BenchOptions& options = command.options;

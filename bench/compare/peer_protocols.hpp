@@ -23,8 +23,4 @@ inline constexpr std::size_t kOutstandingMax = std::size_t{1} << 20U;
 [[nodiscard]] std::unique_ptr<PublishProtocol> make_etcd(const client::Endpoint& server, const std::string& prefix,
                                                          Ids ids);
 
-/// RabbitMQ: messages to a quorum queue, which is declared first, with publisher confirms. Ids are left out, because it
-/// does not deduplicate. `queue` has at most 255 bytes.
-[[nodiscard]] std::unique_ptr<PublishProtocol> make_rabbitmq(const std::string& queue);
-
 }  // namespace weir::bench::compare

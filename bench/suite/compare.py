@@ -34,7 +34,7 @@ def publisher(trial: Trial, broker: str | peers.Peer) -> Iterator[Callable[[int,
     with peers.Servers(trial.options.dir, packages.unpack(packages.PEERS)) as servers:
         leader = broker.start(servers)
         command = [trial.weir.parent / "weir_peers", "--peer", broker.peer, "--server", leader, "--topic", "bench"]
-        command += ["--pids", ",".join(map(str, broker.pids(servers))), *payload.split()]
+        command += ["--pids", ",".join(str(process.pid) for process in servers.processes), *payload.split()]
         yield lambda count, options: generate(trial, [*command, "--in-flight", count, *options.split()], bound_s)
 
 
@@ -59,30 +59,28 @@ def tables(options: Namespace) -> list[Table]:
     others = {peer.name: peer for peer in peers.PEERS if peer.peer in names}
     brokers: dict[str, str | peers.Peer] = {**WEIRS, **others}
     on_disk = dict.fromkeys(WEIRS, peers.MAJORITY) | {row: peer.on_disk for row, peer in others.items()}
-    windows = dict.fromkeys(WEIRS, peers.WHILE_STORED) | {row: peer.dedup for row, peer in others.items() if peer.dedup}
+    windows = dict.fromkeys(WEIRS, peers.WHILE_STORED) | {row: peer.dedup for row, peer in others.items()}
 
-    def mode(name: str, title: str, in_flight: int, with_ids: dict[str, bool]) -> Table:
-        steps = [single(row, partial(publish, brokers[row], in_flight, ids)) for row, ids in with_ids.items()]
+    def mode(name: str, title: str, in_flight: int, has_ids: bool) -> Table:
+        steps = [single(row, partial(publish, brokers[row], in_flight, has_ids)) for row in brokers]
         return Table(name, title, steps, (RATE,), notes={title: "on disk before the ack?", **on_disk}, chart="bars")
 
     count = options.in_flight
     proofs = [single(row, partial(recognise, brokers[row])) for row in windows]
     return [
-        mode("with_ids", f"{count:,} in flight, with ids", count, dict.fromkeys(windows, True)),
-        mode("without_ids", f"{count:,} in flight, without ids", count, dict.fromkeys(brokers, False)),
-        mode(
-            "one_outstanding", "one outstanding, with ids if it has them", 1, {row: row in windows for row in brokers}
-        ),
+        mode("with_ids", f"{count:,} in flight, with ids", count, True),
+        mode("without_ids", f"{count:,} in flight, without ids", count, False),
+        mode("one_outstanding", "one outstanding, with ids", 1, True),
         Table("deduplication", "deduplication", proofs, notes={"deduplication": "remembers an id", **windows}),
     ]
 
 
 def add_options(parser: ArgumentParser) -> None:
-    parser.add_argument("--peers", default="nats,redis,etcd,rabbitmq", help="the other brokers")
+    parser.add_argument("--peers", default="nats,redis,etcd", help="the other brokers")
     parser.add_argument("--payload", type=int, default=128, help="bytes of an event")
     parser.add_argument("--in-flight", type=int, default=1000, help="events without a response")
 
 
 COMPARE = Benchmark(
-    "compare", "weir beside NATS JetStream, Redis, etcd and RabbitMQ", tables, add_options, 5, needs=["weir_peers"]
+    "compare", "weir beside NATS JetStream, Redis and etcd", tables, add_options, 5, needs=["weir_peers"]
 )

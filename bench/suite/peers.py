@@ -1,7 +1,6 @@
 """The brokers that weir is compared with: how each one is started on loopback and found ready."""
 
 import json
-import secrets
 import shutil
 import socket
 import subprocess
@@ -15,12 +14,12 @@ from typing import Any, Self
 
 from cluster import LOOPBACK, free_ports, spawn, wait_until
 
-from .packages import environment, nats_server, only, program
+from .packages import environment, nats_server, program
 from .plan import Failed
 
 NODES = 3
 STREAM = "BENCH"
-READY_BOUND_S = 120  # a node of RabbitMQ has much to load and set up
+READY_BOUND_S = 120
 STOP_BOUND_S = 20
 MAJORITY = "yes: disks of a majority"
 WHILE_STORED = "while its event is stored"
@@ -70,15 +69,11 @@ class Peer(ABC):
     peer: str  # for --peers and weir_peers
     name: str
     on_disk = MAJORITY  # when it acknowledges an event
-    dedup: str | None  # how long it remembers an id; None: it has no ids
+    dedup: str  # how long it remembers an id
 
     @abstractmethod
     def start(self, servers: Servers) -> str:
         """Starts all its nodes, waits until they are ready, and returns the leader's address."""
-
-    def pids(self, servers: Servers) -> list[int]:
-        """Returns the processes whose processor time is counted."""
-        return [process.pid for process in servers.processes]
 
 
 class Nats(Peer):
@@ -205,111 +200,9 @@ def etcd_leader(clients: Sequence[str]) -> str | None:
     return next(url for url, state in zip(clients, states) if state["header"]["member_id"] == state["leader"])
 
 
-class Rabbit(Peer):
-    """RabbitMQ with Erlang, run from where they were unpacked. Sets what the shell scripts `rabbitmq-server` and `erl`
-    would set; they work only when installed."""
-
-    peer = "rabbitmq"
-    name = "RabbitMQ, 3 nodes, quorum queue, confirms"
-    dedup = None
-
-    def pids(self, servers: Servers) -> list[int]:
-        return super().pids(servers)[1:]  # the first one, epmd, only tells the others their ports
-
-    def start(self, servers: Servers) -> str:
-        epmd, *ports = free_ports(1 + 2 * NODES)
-        env = self.erlang(servers, epmd)
-        cookie = servers.folder / ".erlang.cookie"
-        cookie.touch(mode=0o600)
-        cookie.write_text(secrets.token_hex())
-        servers.start("epmd", [erts(servers) / "epmd", "-address", LOOPBACK, "-port", str(epmd)], env)
-        servers.wait_for(lambda: accepts(epmd))
-        for number, (client, distribution) in enumerate(zip(ports[:NODES], ports[NODES:])):
-            self.start_node(servers, env, number, client, distribution)
-            # Start one after the other: the first node forms the cluster, and the queue is declared and led there.
-            servers.wait_for(lambda: rabbit_joined(servers.folder, number))
-        return f"{LOOPBACK}:{ports[0]}"
-
-    def erlang(self, servers: Servers, epmd: int) -> dict[str, str]:
-        """Returns the environment of `erl`. HOME is the folder with the cookie."""
-        return {
-            "HOME": str(servers.folder),
-            "ROOTDIR": str(servers.root / "usr/lib/erlang"),
-            "BINDIR": str(erts(servers)),
-            "EMU": "beam",
-            "PROGNAME": "erl",
-            "ERL_EPMD_ADDRESS": LOOPBACK,
-            "ERL_EPMD_PORT": str(epmd),
-            "ERL_MAX_ETS_TABLES": "50000",
-            "ERL_MAX_PORTS": "65536",
-        }
-
-    def start_node(self, servers: Servers, env: Mapping[str, str], number: int, client: int, distribution: int) -> None:
-        folder = servers.folder / f"n{number}"
-        folder.mkdir()
-        nodes = "".join(f"cluster_formation.classic_config.nodes.{n} = {rabbit_node(n)}\n" for n in range(NODES))
-        (folder / "rabbitmq.conf").write_text(
-            f"listeners.tcp.1 = {LOOPBACK}:{client}\n"
-            f"cluster_formation.peer_discovery_backend = classic_config\n{nodes}"
-        )
-        plugins = only(servers.root, "usr/lib/rabbitmq/lib/rabbitmq_server-*/plugins")
-        command = [
-            str(erts(servers) / "erlexec"), "-noinput", "-s", "rabbit", "boot", "-boot", "start_sasl",
-            *RABBIT_ARGUMENTS, "-start_epmd", "false", "-kernel", "inet_dist_use_interface", "{127,0,0,1}",
-        ]  # fmt: skip
-        # The files called "none" do not exist, so that the settings of an installed RabbitMQ are not read.
-        servers.start(
-            f"n{number}",
-            command,
-            {
-                **env,
-                "ERL_LIBS": str(plugins),
-                "RABBITMQ_NODENAME": rabbit_node(number),
-                "RABBITMQ_DIST_PORT": str(distribution),
-                "RABBITMQ_CONFIG_FILE": str(folder / "rabbitmq.conf"),
-                "RABBITMQ_CONFIG_FILES": str(folder / "none" / "*.conf"),
-                "RABBITMQ_ADVANCED_CONFIG_FILE": str(folder / "none.config"),
-                "RABBITMQ_CONF_ENV_FILE": str(folder / "none.sh"),
-                "RABBITMQ_ENABLED_PLUGINS_FILE": str(folder / "plugins"),
-                "RABBITMQ_PLUGINS_DIR": str(plugins),
-                "RABBITMQ_MNESIA_BASE": str(folder),
-                "RABBITMQ_LOG_BASE": str(folder),
-                "RABBITMQ_GENERATED_CONFIG_DIR": str(folder / "config"),
-                "RABBITMQ_PID_FILE": str(folder / "pid"),
-                "RABBITMQ_LOGS": "-",
-            },
-        )
-
-
-# The arguments that Debian's `rabbitmq-server` passes to `erl`.
-RABBIT_ARGUMENTS = (
-    "+W w +MBas ageffcbf +MHas ageffcbf +MBlmbcs 512 +MHlmbcs 512 +MMmcs 30 +P 1048576 +t 5000000 +stbt db "
-    "+zdbbl 128000 +B i +sbwt none +sbwtdcpu none +sbwtdio none -syslog logger [] -syslog syslog_error_logger false "
-    "-kernel prevent_overlapping_partitions false"
-).split()
-
-
-def erts(servers: Servers) -> Path:
-    return only(servers.root, "usr/lib/erlang/erts-*/bin")
-
-
-def rabbit_node(number: int) -> str:
-    return f"rabbit{number + 1}@localhost"
-
-
-def rabbit_joined(folder: Path, number: int) -> bool:
-    """Returns whether the node is up and the first node knows it."""
-
-    def logged(node: int, words: str) -> bool:
-        return words in (folder / f"n{node}.log").read_text(errors="replace")
-
-    up = logged(number, "Server startup complete")
-    return up and (number == 0 or logged(0, f"rabbit on node {rabbit_node(number)} up"))
-
-
 def accepts(port: int) -> bool:
     with socket.create_connection((LOOPBACK, port), timeout=5):
         return True
 
 
-PEERS = (Nats(), Nats("always"), Redis("always"), Redis("everysec"), Etcd(), Rabbit())
+PEERS = (Nats(), Nats("always"), Redis("always"), Redis("everysec"), Etcd())

@@ -101,9 +101,7 @@ class Rounds(unittest.TestCase):
         self.assertEqual(plan("curves", "--only", "replicas"), {"replicas": ["1", "3", "5"]})
         self.assertEqual(plan("standard", "--only", "HTTP"), {"work": ["HTTP, 64 clients"]})
 
-    def test_a_peer_without_ids_is_not_measured_with_them(self):
-        with_rabbit = [name for name, rows in plan("compare").items() if peers.Rabbit.name in rows]
-        self.assertEqual(with_rabbit, ["without_ids", "one_outstanding"])
+    def test_an_unknown_peer_is_named(self):
         with self.assertRaisesRegex(Failed, "kafka"):
             plan("compare", "--peers", "nats,kafka")
 
@@ -276,18 +274,6 @@ class Servers(unittest.TestCase):
             os.kill(servers.processes[0].pid, 0)
 
 
-class Rabbit(unittest.TestCase):
-    def test_has_joined_when_it_is_up_and_the_first_says_so(self):
-        with tempfile.TemporaryDirectory() as name:
-            folder = Path(name)
-            (folder / "n0.log").write_text("Server startup complete\nnode rabbit2@localhost up\n")
-            (folder / "n1.log").write_text("Server startup complete\n")
-            (folder / "n2.log").write_text("")
-            self.assertEqual([peers.rabbit_joined(folder, n) for n in range(3)], [True, False, False])
-            (folder / "n0.log").write_text("rabbit on node rabbit2@localhost up\nrabbit on node rabbit3@localhost up\n")
-            self.assertEqual([peers.rabbit_joined(folder, n) for n in range(3)], [False, True, False])
-
-
 class AnyFigures(dict):
     """Has every figure."""
 
@@ -358,7 +344,7 @@ class Packages(unittest.TestCase):
 
     def test_the_list_has_the_peers(self):
         listed = packages.names((packages.ROOT / ".ci" / "packages.txt").read_text())
-        self.assertLessEqual({"redis-server", "etcd-server", "rabbitmq-server"}, set(listed))
+        self.assertLessEqual({"redis-server", "etcd-server"}, set(listed))
 
     def test_the_version_is_that_of_upstream(self):
         with tempfile.TemporaryDirectory() as name:
