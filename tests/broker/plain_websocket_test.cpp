@@ -53,6 +53,20 @@ TEST(PlainWebSocket, ParametersOfAReadSubscribeAndOthersAreIgnored) {
   EXPECT_EQ(busted.next_text(), R"({"op":"ack"})");
 }
 
+TEST(PlainWebSocket, AUrlThatTheNodeCannotServeYetEndsTheConnectionSoThatItsClientRetries) {
+  const TestBroker broker({}, Start::forming);
+  TestWebSocket by_url(broker.port(), "/v1/events/orders?from=group:g&timeout=20ms");
+  EXPECT_THAT(by_url.next_text(), AllOf(StartsWith(R"({"op":"error","sid":0,)"), HasSubstr(R"("status":503)")));
+  EXPECT_THAT(by_url.next_text(), StartsWith(R"({"op":"goaway",)"));
+  EXPECT_EQ(by_url.next_text(), "closed 1001");
+
+  TestWebSocket by_frame(broker.port());
+  by_frame.send_text(R"({"op":"sub","sid":0,"topic":"orders","from":"group:g"})");
+  EXPECT_THAT(by_frame.next_text(), HasSubstr(R"("status":503)"));
+  by_frame.send_text(R"({"op":"ping"})");
+  EXPECT_EQ(by_frame.next_text(), R"({"op":"ack"})");
+}
+
 TEST(PlainWebSocket, EachResponseHasItsRidAndAnErrorSaysWhetherTheSubscriptionContinues) {
   const TestBroker broker;
   TestWebSocket socket(broker.port());

@@ -56,7 +56,7 @@ std::optional<WsOperation> subscription_in_url(const Request& request, const std
   }
   auto plan = parse_read(read, name.value_or(""), limits, now_ms, Transport::websocket);
   if (!plan) { return refused_url(std::move(plan.error())); }
-  return WsSubscribe{.sid = 0, .plan = *std::move(plan), .credit = credit};
+  return WsSubscribe{.sid = 0, .plan = *std::move(plan), .credit = credit, .is_in_url = true};
 }
 
 }  // namespace weir::broker::http

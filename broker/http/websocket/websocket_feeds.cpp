@@ -80,6 +80,8 @@ asio::awaitable<void> WebSocket::open_feed(std::shared_ptr<Feed> feed, WsSubscri
   if (!opened || !allowed) {
     feeds_.remove(*feed);
     handle(WsRefused{operation.rid, operation.sid, opened ? allowed.error() : opened.error()});
+    // A client that has nothing but a URL never retries with `sub`. It does reconnect.
+    if (operation.is_in_url && !opened && opened.error().is_transient()) { send_away(); }
     co_return;
   }
   const HttpSubscription& subscription = **opened;

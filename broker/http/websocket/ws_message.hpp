@@ -24,6 +24,7 @@ struct WsSubscribe {
   ReadQuery plan;
   std::optional<std::uint64_t> credit;  ///< none: only the client's queue limits it
   std::optional<std::uint64_t> rid = {};
+  bool is_in_url = false;
 };
 struct WsCredit {
   std::uint64_t sid = 0;
