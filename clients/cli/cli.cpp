@@ -25,6 +25,7 @@
 #include "clients/cli/command_words.hpp"
 #include "clients/cli/completion.hpp"
 #include "clients/cli/doctor/doctor.hpp"
+#include "clients/cli/events/event.hpp"
 #include "clients/cli/events/key.hpp"
 #include "clients/cli/events/pub.hpp"
 #include "clients/cli/events/sub.hpp"
@@ -57,6 +58,7 @@ struct Command {
   SubOptions sub;
   PushOptions push;
   ReadOptions read;
+  EventOptions events;
   KeyOptions keys;
   TopicOptions topics;
   GroupOptions groups;
@@ -81,6 +83,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
                         .cluster = add_parent(root, "cluster", "The cluster and its members"),
                         .raft = add_parent(root, "raft", "The Raft log, and how the members agree on it")};
   add_reading(root, parents, command.invocation, command.read);
+  add_events(add_parent(root, "event", "Stored events"), command.invocation, command.events);
   add_keys(add_parent(root, "key", "The latest event of each key"), command.invocation, command.keys);
   add_topics(parents, command.invocation, command.topics);
   add_groups(parents, command.invocation, command.groups);

@@ -39,9 +39,11 @@ void take_reason_from_wording(Problem& problem) {
 }
 
 bool lacks_feature(const Problem& problem) {
-  constexpr std::array<std::string_view, 8> kNewerNames = {"order", "delay",   "deliver_at", "last",
-                                                           "ttl",   "replace", "expire",     "quota"};
-  return problem.detail.contains(kNoCancellation) ||
+  constexpr auto kNewerNames = std::to_array<std::string_view>(
+      {"order", "delay", "deliver_at", "last", "ttl", "replace", "expire", "quota", "header"});
+  constexpr auto kRefusals = std::to_array<std::string_view>(
+      {kNoCancellation, "this route does not know DELETE", "'key' must be a string", "parameter 'key' occurs twice"});
+  return std::ranges::any_of(kRefusals, [&problem](std::string_view text) { return problem.detail.contains(text); }) ||
          std::ranges::find(kNewerNames, problem.unknown_name) != kNewerNames.end();
 }
 

@@ -9,17 +9,20 @@
 namespace weir::client {
 namespace {
 
-HttpRequest page_request(std::string_view pattern, const PageOptions& options) {
+Result<HttpRequest> page_request(std::string_view pattern, const PageOptions& options) {
   std::string target = events_target(pattern) + "?missing=empty&limit=" + std::to_string(options.limit);
   add_parameter(target, "from", options.from);
   add_parameter(target, "key", options.key);
+  if (auto added = add_filter_parameters(target, options.filter); !added) {
+    return std::unexpected(std::move(added.error()));
+  }
   if (options.order == PageOrder::desc) { add_parameter(target, "order", "desc"); }
   if (options.partition) { add_parameter(target, "partition", std::to_string(*options.partition)); }
   if (options.linearizable) { add_parameter(target, "consistency", "linear"); }
   if (options.payload == Payload::exact) { add_parameter(target, "data", "base64"); }
-  return {.method = "GET",
-          .target = std::move(target),
-          .headers = {{"Accept", "application/json"}, {"Prefer", "full-cursors"}}};
+  return HttpRequest{.method = "GET",
+                     .target = std::move(target),
+                     .headers = {{"Accept", "application/json"}, {"Prefer", "full-cursors"}}};
 }
 
 Result<EventPage> decode_page(std::string_view body, const PageOptions& options) {
@@ -40,7 +43,9 @@ Result<EventPage> decode_page(std::string_view body, const PageOptions& options)
 }  // namespace
 
 Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options) {
-  auto response = client.ask_twice(page_request(pattern, options));
+  const auto request = page_request(pattern, options);
+  if (!request) { return std::unexpected(request.error()); }
+  auto response = client.ask_twice(*request);
   if (!response) { return std::unexpected(std::move(response.error())); }
   auto page = decode_page(response->body, options);
   if (page) { page->is_closed = response->header("Weir-Closed") == "true"; }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "clients/cpp/client.hpp"
+#include "clients/cpp/filter.hpp"
 
 /// Reads stored events a page at a time, in either direction.
 namespace weir::client {
@@ -23,7 +24,12 @@ struct PageOptions {
   std::optional<std::uint32_t> partition = {};
   bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
   Payload payload = Payload::shown;
+  EventFilter filter = {};  ///< `key` counts as one of its keys; repeat both for each page
 };
+template <>
+inline constexpr auto kBound<PageOptions> =
+    std::tuple(&PageOptions::from, &PageOptions::order, &PageOptions::limit, &PageOptions::key, &PageOptions::partition,
+               &PageOptions::linearizable, &PageOptions::payload);
 
 struct EventPage {
   std::vector<ReceivedEvent> events;

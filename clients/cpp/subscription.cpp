@@ -55,6 +55,7 @@ std::string gap_text(const boost::json::object& gap, const std::string& frame) {
 
 Subscription::Subscription(ClientOptions client, SubscribeOptions options)
     : options_(std::move(options)),
+      filter_members_(filter_members(options_.filter)),
       socket_(std::move(client), kSubscriptionsTarget, "weir.json.v1", kSubscribeTimeout) {}
 
 Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
@@ -134,6 +135,7 @@ Result<void> Subscription::renew_token() {
 Result<void> Subscription::connect(Deadline deadline) {
   // A broker closes a WebSocket whose text is not UTF-8, which would look like an outage.
   if (auto valid = check_utf8(options_.pattern, "the topic or pattern"); !valid) { return valid; }
+  if (!filter_members_) { return std::unexpected(filter_members_.error()); }
   if (options_.until == "latest") {
     if (auto found = find_latest(); !found) { return found; }
   }
@@ -193,7 +195,7 @@ std::string Subscription::subscribe_frame() const {
   if (asks_for_last_) { frame += R"(,"until":"last")"; }
   if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
-  return frame + ",\"credit\":" + std::to_string(kCredit) + "}";
+  return frame + *filter_members_ + ",\"credit\":" + std::to_string(kCredit) + "}";
 }
 
 Result<void> Subscription::send(std::string_view frame) {

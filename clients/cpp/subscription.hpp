@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "clients/cpp/cluster_socket.hpp"
+#include "clients/cpp/filter.hpp"
 
 namespace weir::client {
 
@@ -36,6 +37,7 @@ struct SubscribeOptions {
   std::function<void(const Removed&)> on_removed = {};
   /// A connection on which nothing arrives for so long, despite a ping, is lost.
   std::chrono::milliseconds idle_timeout = WebSocket::kIdleTimeout;
+  EventFilter filter = {};
 };
 template <>
 inline constexpr auto kBound<SubscribeOptions> =
@@ -128,6 +130,7 @@ class Subscription {
   [[nodiscard]] std::string subscribe_frame() const;
 
   SubscribeOptions options_;
+  Result<std::string> filter_members_;
   ClusterSocket socket_;
   struct Renewal {
     std::string token;

@@ -8,6 +8,7 @@
 #include "clients/cpp/ids.hpp"
 #include "clients/cpp/keys.hpp"
 #include "clients/cpp/pages.hpp"
+#include "clients/cpp/removal.hpp"
 #include "clients/cpp/replay.hpp"
 #include "clients/cpp/subscription.hpp"
 #include "clients/cpp/topics.hpp"

@@ -5,6 +5,7 @@
 
 #include "clients/cpp/endpoint.hpp"
 #include "clients/cpp/groups.hpp"
+#include "clients/cpp/pages.hpp"
 #include "clients/cpp/views.hpp"
 
 namespace weir::client {
@@ -39,6 +40,7 @@ TEST(Bindings, NameTheMembersOfTheFirstRelease) {
   EXPECT_TRUE(headers.empty());
   static_assert(std::tuple_size_v<Published> == 7 && std::tuple_size_v<BatchPublished> == 4);
   static_assert(std::tuple_size_v<ClaimOptions> == 6 && std::tuple_size_v<ReceivedEvent> == 8);
+  static_assert(std::tuple_size_v<PageOptions> == 7);
 
   ClusterView cluster;
   cluster.leader = "n2";

@@ -210,7 +210,7 @@ TEST(CommandLine, GetFindsExactlyTheOffset) {
   EXPECT_EQ(broker.requests()[0].target, "/v1/events/a/b?limit=1&from=7");
   const auto other = run_cli({"get", "a/b", "6", "-o", "raw", "--server", server});
   EXPECT_EQ(other.code, 1);
-  EXPECT_EQ(other.err, "weir: a/b has no event 6; compaction has removed it\n");
+  EXPECT_EQ(other.err, "weir: a/b has no event 6; 'weir event rm' or compaction has removed it\n");
   EXPECT_EQ(run_cli({"get", "a/b", "6", "--server", server}).err, other.err);
 }
 

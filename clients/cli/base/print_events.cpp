@@ -1,5 +1,6 @@
 #include "clients/cli/base/print_events.hpp"
 
+#include <CLI/CLI.hpp>
 #include <algorithm>
 
 #include "values/quantity.hpp"
@@ -13,6 +14,23 @@ std::string event_text(const client::ReceivedEvent& event, Format format, Label 
 
 client::Payload payload_for(Format format) {
   return format == Format::raw ? client::Payload::exact : client::Payload::shown;
+}
+
+void add_filter_options(CLI::App& verb, client::EventFilter& filter) {
+  verb.add_option("--key", filter.keys, "Only events with this key; may be repeated")
+      ->check(check_not_empty, "", "")
+      ->allow_extra_args(false);
+  const auto take_headers = [&filter](const std::vector<std::string>& terms) {
+    for (const std::string& term : terms) {
+      const std::size_t colon = term.find(':');
+      if (colon == 0 || colon == std::string::npos) { throw CLI::ValidationError("--header", "must be NAME:VALUE"); }
+      filter.headers.emplace_back(term.substr(0, colon), term.substr(colon + 1));
+    }
+  };
+  verb.add_option_function<std::vector<std::string>>(
+          "--header", take_headers,
+          "NAME:VALUE: only events with this header; if repeated, with one of the values of each name")
+      ->allow_extra_args(false);
 }
 
 PrintedPages print_pages(client::Client& broker, std::string_view pattern, client::PageOptions wanted, Format format) {

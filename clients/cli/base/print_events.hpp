@@ -14,6 +14,9 @@ namespace weir::cli {
 [[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format, Label label = Label::id);
 [[nodiscard]] client::Payload payload_for(Format format);
 
+/// Adds --key and --header to a verb that reads.
+void add_filter_options(CLI::App& verb, client::EventFilter& filter);
+
 struct PrintedPages {
   ExitCode code = ExitCode::ok;
   std::string resume = {};  ///< the options with which a command continues; empty: no event is left

@@ -30,11 +30,11 @@ std::string event_target(const ReadOptions& options) {
 }
 
 /// Reports that the offset has no event, after a read that got as far as `reached`. A read passes over an offset only
-/// if it was compacted; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
+/// if it is a hole; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
 ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
                         std::optional<std::uint64_t> reached) {
   const std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
-  if (reached > options.offset) { return refuse(text + "; compaction has removed it"); }
+  if (reached > options.offset) { return refuse(text + "; 'weir event rm' or compaction has removed it"); }
   const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
   const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
   if (!topic) { return refuse(text); }
@@ -76,7 +76,7 @@ ExitCode run_get_page(const CLI::App& verb, const ReadOptions& options, const In
   client::PageOptions wanted{.from = verb.count("OFFSET") > 0 ? std::to_string(options.offset) : options.from,
                              .order = options.order == "desc" ? client::PageOrder::desc : client::PageOrder::asc,
                              .limit = options.count,
-                             .key = options.key};
+                             .filter = options.filter};
   if (verb.count("--partition") > 0) { wanted.partition = options.partition; }
   const PrintedPages printed = print_pages(broker, options.topic, std::move(wanted), invocation.output());
   if (!printed.resume.empty()) { say("next page: " + printed.resume); }
@@ -98,13 +98,15 @@ void add_get(CLI::App& root, Invocation& invocation, ReadOptions& options) {
   get->add_option("--from", options.from, "A page that begins at a time, after:CURSOR, or with desc before:CURSOR")
       ->check(check_not_empty, "", "")
       ->excludes("OFFSET");
-  get->add_option("--key", options.key, "A page of the events with this key")->check(check_not_empty, "", "");
+  add_filter_options(*get, options.filter);
   add_shared_options(*get, invocation);
   get->footer(
       "A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes, and in a page a line break\n"
-      "after each event. Standard error names the --from of the next page.");
+      "after each event. Standard error names the --from of the next page. --key and --header ask for a page.");
   get->callback([get, &options, &invocation] {
-    const bool is_page = get->count("--order") + get->count("--count") + get->count("--from") + get->count("--key") > 0;
+    const bool is_page = get->count("--order") + get->count("--count") + get->count("--from") + get->count("--key") +
+                             get->count("--header") >
+                         0;
     if (!is_page && get->count("OFFSET") == 0) { throw CLI::RequiredError("OFFSET"); }
     invocation.exit_code = is_page ? run_get_page(*get, options, invocation) : run_get(options, invocation);
   });

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "clients/cli/base/invocation.hpp"
+#include "clients/cpp/filter.hpp"
 
 namespace weir::cli {
 
@@ -18,7 +19,7 @@ struct ReadOptions {
   // For a `get` of a page.
   std::string order;
   std::string from;
-  std::string key;
+  client::EventFilter filter;
   std::uint64_t count = 1;
 };
 

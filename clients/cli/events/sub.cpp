@@ -69,7 +69,8 @@ ExitCode print_backward(const SubOptions& options, client::ClientOptions setting
   const client::PageOptions wanted{.from = options.from,
                                    .order = client::PageOrder::desc,
                                    .limit = options.count == 0 ? UINT64_MAX : options.count,
-                                   .partition = options.partition};
+                                   .partition = options.partition,
+                                   .filter = options.filter};
   return print_pages(broker, options.pattern, wanted, format).code;
 }
 
@@ -98,7 +99,8 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
                                         .reconnect_for = kReconnectFor,
                                         .partition = options.partition,
                                         .until = options.until,
-                                        .on_removed = say_removed};
+                                        .on_removed = say_removed,
+                                        .filter = options.filter};
   client::Subscription subscription(std::move(*settings), wanted);
   while (options.announces && !subscription.is_subscribed()) {
     if (const auto waited = subscription.wait_subscribed(kQuiet); !waited) { return report(waited.error()); }
@@ -123,6 +125,8 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
                    "Only this partition of the topic; an offset without it is one of partition 0")
       ->transform(CLI::Validator(read_whole_number, ""))
       ->excludes("--group");
+  add_filter_options(*verb, options.filter);
+  verb->get_option("--group")->excludes("--key")->excludes("--header");
   verb->add_option("--until", options.until,
                    "Stop after this offset, cursor or time, or with latest after the last event that exists now")
       ->check(check_not_empty, "", "")

@@ -17,6 +17,7 @@ struct SubOptions {
   std::string order = "asc";
   std::uint64_t count = 0;  ///< 0: until stopped
   std::optional<std::uint32_t> partition;
+  client::EventFilter filter;
   bool announces = false;  ///< says when it is subscribed
 };
 

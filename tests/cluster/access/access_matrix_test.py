@@ -191,6 +191,7 @@ id orders/there free --cancel                     401     401    401      403   
 pub orders/there x --delay 1h                     401     401    401      403        403     403     0      0
 key rm orders/there k                             401     401    401      403        403     403     0      403
 key get orders/there k                            401     401    401      403        1       403     1      403
+event rm orders/there --key none                  401     401    401      403        403     403     0      403
 topic defaults                                    401     401    401      0          0       0       0      0
 topic create there/** --compact                   401     401    401      403        403     403     0      403
 topic ls                                          401     401    401      0          0       0       0      0

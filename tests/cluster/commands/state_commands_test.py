@@ -77,7 +77,7 @@ class Keys(Compacted):
     def test_get_says_that_an_offset_was_compacted(self) -> None:
         for form in ("table", "raw"):
             said = self.weir_error("get", self.topic, "2", "-o", form)
-            self.assertEqual(said, f"weir: {self.topic} has no event 2; compaction has removed it\n")
+            self.assertEqual(said, f"weir: {self.topic} has no event 2; 'weir event rm' or compaction has removed it\n")
             self.assertIn("its next offset is 6", self.weir_error("get", self.topic, "6", "-o", form))
         self.assertEqual(self.weir("get", self.topic, "1", "-o", "raw"), '"a1"')
         self.assertEqual(self.weir("get", self.topic, "5"), f"{self.topic} 5 - (deleted: c)\n")

@@ -1,0 +1,53 @@
+#include "clients/cpp/filter.hpp"
+
+#include <string_view>
+#include <utility>
+
+#include "clients/cpp/arguments.hpp"
+#include "clients/cpp/text.hpp"
+
+namespace weir::client {
+namespace {
+
+/// NAME:VALUE for each header.
+Result<std::vector<std::string>> header_terms(const Headers& headers) {
+  std::vector<std::string> terms;
+  for (const auto& [name, value] : headers) {
+    // The broker would take the rest of the name for a part of the value.
+    if (name.contains(':')) { return failure(errc::bad_argument, "'" + name + "' is not a header name"); }
+    terms.emplace_back(name).append(":").append(value);
+  }
+  return terms;
+}
+
+/// A single term is a string, as brokers without lists of keys need it.
+Result<std::string> terms_member(std::string_view name, const std::vector<std::string>& terms) {
+  if (terms.empty()) { return std::string(); }
+  std::string list;
+  for (const std::string& term : terms) {
+    if (auto valid = check_utf8(term, "the filter"); !valid) { return std::unexpected(std::move(valid.error())); }
+    list.append(list.empty() ? "" : ",").append(json_quoted(term));
+  }
+  return "," + json_quoted(name) + ":" + (terms.size() == 1 ? list : "[" + list + "]");
+}
+
+}  // namespace
+
+Result<void> add_filter_parameters(std::string& target, const EventFilter& filter) {
+  const auto headers = header_terms(filter.headers);
+  if (!headers) { return std::unexpected(headers.error()); }
+  for (const std::string& key : filter.keys) { target.append("&key=").append(percent_encode(key, Slash::escape)); }
+  for (const std::string& term : *headers) { add_parameter(target, "header", term); }
+  return {};
+}
+
+Result<std::string> filter_members(const EventFilter& filter) {
+  const auto terms = header_terms(filter.headers);
+  if (!terms) { return std::unexpected(terms.error()); }
+  const auto keys = terms_member("key", filter.keys);
+  const auto headers = terms_member("header", *terms);
+  if (!keys || !headers) { return std::unexpected(keys ? headers.error() : keys.error()); }
+  return *keys + *headers;
+}
+
+}  // namespace weir::client

@@ -1,0 +1,96 @@
+// clients/cpp/removal.hpp and `weir event rm`, against a broker of a few lines.
+#include "clients/cpp/removal.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+
+#include "tests/clients/fake_broker.hpp"
+#include "tests/clients/run_cli.hpp"
+
+namespace weir::client {
+namespace {
+
+/// The last response is repeated.
+test::FakeBroker::OnRequest responses_in_turn(std::vector<test::FakeAnswer> responses) {
+  return [responses = std::move(responses), count = std::make_shared<std::atomic<std::size_t>>(0)](
+             const test::FakeRequest&) { return responses[std::min((*count)++, responses.size() - 1)]; };
+}
+
+/// Without the `timeout` that a request gets close to its deadline.
+std::vector<std::string> request_lines(const test::FakeBroker& broker) {
+  std::vector<std::string> lines;
+  for (const test::FakeRequest& request : broker.requests()) {
+    lines.push_back(request.method + " " + request.target.substr(0, request.target.find("&timeout=")));
+  }
+  return lines;
+}
+
+TEST(RemoveEvents, FollowsNextAlsoPastAStepWithoutAMatchAndRetriesALostResponse) {
+  const test::FakeBroker broker(responses_in_turn({{.body = R"({"topic":"a/b","removed":1000,"next":"e1.7"})"},
+                                                   {.then = test::FakeAnswer::Then::say_nothing_and_close},
+                                                   {.body = R"({"topic":"a/b","removed":0,"next":"9"})"},
+                                                   {.body = R"({"topic":"a/b","removed":2})"}}));
+  Client client({.servers = {broker.endpoint()}});
+  const auto count = remove_events(client, "a/b", {.key = "k &+"});
+  ASSERT_TRUE(count) << count.error().text;
+  EXPECT_EQ(*count, 1002U);
+  const std::string first = "DELETE /v1/events/a/b?key=k%20%26%2B";
+  EXPECT_THAT(request_lines(broker),
+              ::testing::ElementsAre(first, first + "&after=e1.7", first + "&after=e1.7", first + "&after=9"));
+}
+
+TEST(RemoveEvents, NeedsExactlyOneSelectorAndSendsNothingOtherwise) {
+  const test::FakeBroker broker(responses_in_turn({{.body = R"({"removed":1})"}}));
+  Client client({.servers = {broker.endpoint()}});
+  for (const RemoveEventsOptions& wrong : {RemoveEventsOptions{}, RemoveEventsOptions{.offset = 0, .key = "k"},
+                                           RemoveEventsOptions{.partition = 1, .key = "k"}}) {
+    const auto count = remove_events(client, "t", wrong);
+    ASSERT_FALSE(count);
+    EXPECT_EQ(count.error().code, errc::bad_argument);
+  }
+  EXPECT_THAT(broker.requests(), ::testing::IsEmpty());
+}
+
+TEST(RemoveEvents, AResponseWithoutACountOrWithoutProgressIsAnError) {
+  for (const char* body : {R"({"topic":"t"})", R"({"topic":"t","removed":0,"next":"e1.7"})"}) {
+    const test::FakeBroker broker(responses_in_turn({{.body = body}}));
+    Client client({.servers = {broker.endpoint()}});
+    const auto count = remove_events(client, "t", {.key = "k"});
+    ASSERT_FALSE(count) << body;
+    EXPECT_EQ(count.error().code, errc::bad_answer);
+  }
+}
+
+TEST(CliEventRm, PrintsTheCountAndSendsADryRunAsOne) {
+  const test::FakeBroker broker(responses_in_turn({{.body = R"({"topic":"t","removed":1})"}}));
+  const auto rm = [&broker](std::vector<std::string> words) {
+    words.insert(words.begin(), {"rm", "t"});
+    return test::run_cli_at(broker.endpoint(), "event", std::move(words));
+  };
+  EXPECT_EQ(rm({"0", "--partition", "2"}).out, "t: removed 1 event\n");
+  EXPECT_EQ(rm({"--key", "k", "--dry-run"}).out, "t: would remove 1 event\n");
+  EXPECT_EQ(rm({"010", "--dry-run", "-o", "json"}).out, "{\"topic\":\"t\",\"removed\":1,\"dry_run\":true}\n");
+  const std::vector<std::vector<std::string>> misused = {
+      {}, {"1", "--key", "k"}, {"--key", ""}, {"--key", "k", "--partition", "1"}, {""}, {"-1"}, {"1", "2"}};
+  for (const auto& words : misused) { EXPECT_EQ(rm(words).code, 2) << ::testing::PrintToString(words); }
+  EXPECT_THAT(request_lines(broker), ::testing::ElementsAre("DELETE /v1/events/t?offset=0&partition=2",
+                                                            "DELETE /v1/events/t?key=k&dry_run=true",
+                                                            "DELETE /v1/events/t?offset=10&dry_run=true"));
+}
+
+TEST(CliEventRm, AnErrorAfterSomeEventsSaysHowManyAreGone) {
+  const test::FakeBroker broker(responses_in_turn(
+      {{.body = R"({"topic":"t","removed":1000,"next":"e1.7"})"},
+       {.status = 429, .body = R"({"type":"urn:weir:problem:quota","title":"Quota","status":429,"detail":"purge"})"}}));
+  const test::Ran ran = test::run_cli_at(broker.endpoint(), "event", {"rm", "t", "--key", "k"});
+  EXPECT_EQ(ran.code, 1);
+  EXPECT_EQ(ran.out, "");
+  EXPECT_EQ(ran.err, "weir: Quota: purge; events removed before that: 1000\n");
+}
+
+}  // namespace
+}  // namespace weir::client
