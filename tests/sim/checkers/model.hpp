@@ -108,7 +108,7 @@ class Model {
   /// Whether a pack that this entry has ordered has the event's id.
   [[nodiscard]] bool has_known_id(const ModelEvent& event, raft::Index as_of) const {
     const KnownId* const known = event_ids_[event.position - 1];
-    return known != nullptr && (!known->to || *known->to > as_of) && (known->is_in_window || !event.is_gone(as_of));
+    return known != nullptr && (!known->to || *known->to > as_of) && (known->is_in_window || !event.is_trimmed(as_of));
   }
   /// Oldest first.
   [[nodiscard]] std::vector<BatchAnswer> answers_after(const std::string& key, raft::Index index) const;

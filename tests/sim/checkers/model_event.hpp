@@ -44,7 +44,8 @@ struct ModelEvent {
   std::uint64_t position = 0;
   std::uint64_t time_ms = 0;
   raft::Index log_index;
-  std::optional<raft::Index> removed_by = {};
+  std::optional<raft::Index> removed_by = {};  ///< the first entry that took it from readers, in whatever way
+  std::optional<raft::Index> trimmed_by = {};  ///< the entry whose floor passed it; until then it keeps its id
   bool is_tombstone = false;
   bool is_record = false;  ///< of a Kafka client
   bool has_empty_key = false;
@@ -53,6 +54,7 @@ struct ModelEvent {
 
   /// Returns whether it had been removed when this entry was applied.
   [[nodiscard]] bool is_gone(raft::Index as_of) const { return removed_by && *removed_by <= as_of; }
+  [[nodiscard]] bool is_trimmed(raft::Index as_of) const { return trimmed_by && *trimmed_by <= as_of; }
   [[nodiscard]] bool is_retained(raft::Index as_of) const { return log_index <= as_of && !is_gone(as_of); }
 };
 

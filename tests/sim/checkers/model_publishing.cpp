@@ -161,7 +161,7 @@ const Model::Batch* Model::find_batch(const std::string& key) const {
   const Batch& batch = known->second;
   bool stored_any = false;
   for (const std::uint64_t position : batch.stored) {
-    if (position != 0 && (!events_[position - 1].removed_by || !key_ids_.at(position)->to)) { return &batch; }
+    if (position != 0 && (!events_[position - 1].trimmed_by || !key_ids_.at(position)->to)) { return &batch; }
     stored_any = stored_any || position != 0;
   }
   return !stored_any && batch.index >= first_index_ ? &batch : nullptr;

@@ -108,6 +108,7 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   for (; topic.first_offset < first_offset; ++topic.first_offset) {
     ModelEvent& event = events_[topic.positions[topic.first_offset] - 1];
     event.removed_by = event.removed_by.value_or(applied_index_);
+    event.trimmed_by = applied_index_;
     const std::string name(topic_in(event.topic));
     if (KnownId* const known = event_ids_[event.position - 1]) { ids_.remove_event(name, *known); }
     if (const auto key = key_ids_.find(event.position); key != key_ids_.end()) {
