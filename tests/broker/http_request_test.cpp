@@ -106,7 +106,7 @@ TEST(Query, IsStrict) {
   EXPECT_FALSE(query->get("d"));
   EXPECT_FALSE(Query::parse("d=1", {"a"}));
   EXPECT_FALSE(Query::parse("a=1&a=2", {"a"}));
-  EXPECT_TRUE(Query::parse("a=1&a=2", {"a"}, "a"));
+  EXPECT_TRUE(Query::parse("a=1&a=2", {"a"}, {"a"}));
   EXPECT_FALSE(Query::parse("a=%f", {"a"}));
 }
 

@@ -89,7 +89,7 @@ TEST(Delivery, GivesWhatThereIsRoomForAndTheRestLater) {
 
 TEST(Delivery, FiltersByKeyButMovesOn) {
   ReadPlan plan = plan_for("a");
-  plan.key = "odd";
+  plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {"odd"}});
   plan.limit = 2;
   Delivery delivery(plan, start_at(0, 9));
   EXPECT_EQ(offsets(delivery.take(batch_of(0, 2, false), kNowMs)), "1 ");
@@ -257,7 +257,7 @@ TEST(WsMessage, SubscriptionsAreReadWithTheirChoices) {
   EXPECT_EQ(sub.credit, 256U);
   EXPECT_EQ(sub.plan.selector->patterns.size(), 2U);
   EXPECT_EQ(std::get<FromCursor>(sub.plan.from).position.value, 90213U);
-  EXPECT_EQ(sub.plan.key, "k");
+  EXPECT_EQ(sub.plan.filter->single_key(), "k");
   EXPECT_EQ(sub.plan.data, DataForm::base64);
   const auto plain = operation<WsSubscribe>(R"({"op":"sub","sid":0,"topic":"a","from":42})");
   EXPECT_FALSE(plain.credit);

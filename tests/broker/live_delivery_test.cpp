@@ -148,7 +148,7 @@ class LiveDelivery : public testing::Test {
     opened.plan.from = std::move(from);
     opened.plan.mode = Mode::stream;
     opened.plan.limit = kNoLimit;
-    opened.plan.key = std::move(key);
+    if (key) { opened.plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {*key}}); }
     opened.plan.implies_until_last = opened.plan.single_topic().has_value();
     alone.node->start_read(*opened.plan.selector, opened.plan.from, [&](auto start) { opened.start = start.value(); });
     run_core();
@@ -166,7 +166,8 @@ class LiveDelivery : public testing::Test {
     const ReadScope& plan = subscriber.delivery().plan();
     auto got = subscriber.got.begin();
     for (const Stored& event : log) {
-      const bool is_wanted = plan.selector->matches(event.topic) && plan.key.value_or(event.key) == event.key;
+      const bool is_wanted =
+          plan.selector->matches(event.topic) && (!plan.filter || plan.filter->keys.contains(event.key));
       if (event.position <= subscriber.start || !is_wanted) { continue; }
       if (subscriber.feed->is_removed() && event.position > subscriber.delivery().state().after) { break; }
       if (got != subscriber.got.end() && *got == event.position) {
@@ -346,7 +347,7 @@ TEST_F(LiveDelivery, AnEventVisitsOnlyTheSubscribersOfItsKey) {
   for (const Subscriber& subscriber : subscribers) {
     check_complete(subscriber);
     EXPECT_THAT(subscriber.gaps, testing::IsEmpty());
-    EXPECT_EQ(subscriber.step_count, subscriber.delivery().plan().key == "7" ? 2 : 1);
+    EXPECT_EQ(subscriber.step_count, subscriber.delivery().plan().filter->single_key() == "7" ? 2 : 1);
   }
 }
 
@@ -383,7 +384,8 @@ TEST_F(LiveDelivery, AMemberWithSeveralKeysGetsEachOfTheirEventsOnce) {
   run();
   LiveRouter& router = thread->live().router();
   KeyedMember keyed;
-  ASSERT_TRUE(router.join(keyed, other.delivery().plan().selector, {}, raft::Index{1000}, {"a", "b"}));
+  ASSERT_TRUE(router.join(keyed, other.delivery().plan().selector, {}, raft::Index{1000},
+                          std::make_shared<const EventFilter>(EventFilter{.keys = {"a", "b"}})));
   publish({{.key = "b"}, {.key = "c"}, {.key = "a"}});
   run();
   router.leave(keyed);

@@ -18,6 +18,9 @@ namespace {
 constexpr std::size_t kServedInARow = 32;
 /// About the size of a member, with what its class adds.
 constexpr std::size_t kMemberBytes = 128;
+/// An entry is routed in one turn, so filters that reject its events need a bound too: so many steps for each event
+/// that channels may hold. Beyond that, their subscribers read by cursor, in turns.
+constexpr std::size_t kFilterStepsPerHeldEvent = 8;
 
 [[nodiscard]] std::span<const ReadEvent> events_after(std::span<const ReadEvent> events, Position after) {
   return {std::ranges::upper_bound(events, after, {}, &ReadEvent::position), events.end()};
@@ -28,11 +31,11 @@ constexpr std::size_t kMemberBytes = 128;
 // --- members
 
 bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
-                      Keys keys) {
+                      Filter filter) {
   WEIR_CHECK(!member.is_live());
   if (read_at < index_passed_) { return false; }
-  Route& route = route_of(std::move(selector), keys);
-  Channel& channel = channel_of(route, std::move(keys));
+  Route& route = route_of(std::move(selector), filter);
+  Channel& channel = channel_of(route, std::move(filter));
   member.channel_ = &channel;
   member.after_ = after;
   member.stale_before_ = stale_before_;
@@ -43,7 +46,7 @@ bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, 
 
 /// A route's number is the hash of its selector, or one of the next. If a search misses a route because one before it
 /// has gone, the selector has another for a while, which does no harm.
-LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector, const Keys& keys) {
+LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector, const Filter& filter) {
   const std::string text = selector->text();
   for (std::uint64_t number = std::hash<std::string>{}(text);; ++number) {
     const auto [place, is_new] = routes_.try_emplace(number);
@@ -54,17 +57,19 @@ LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector
       index_.add(*route.selector, number);
       return route;
     }
-    if (!route.ends_at && route.has_keys() == !keys.empty() && route.selector->text() == text) { return route; }
+    if (!route.ends_at && route.has_filters() == (filter != nullptr) && route.selector->text() == text) {
+      return route;
+    }
   }
 }
 
-LiveRouter::Channel& LiveRouter::channel_of(Route& route, Keys keys) {
-  const auto [place, is_new] = route.channels.try_emplace(std::move(keys));
+LiveRouter::Channel& LiveRouter::channel_of(Route& route, Filter filter) {
+  const auto [place, is_new] = route.channels.try_emplace(std::move(filter));
   Channel& channel = place->second;
   if (is_new) {
     channel.route = &route;
-    channel.keys = &place->first;
-    for (const std::string& key : *channel.keys) { route.by_key.emplace(key, &channel); }
+    channel.filter = &place->first;
+    if (place->first) { filters_.add(route.number, *place->first, channel); }
   }
   return channel;
 }
@@ -85,12 +90,9 @@ Position LiveRouter::reached(const Member& member) const {
 
 void LiveRouter::erase(Channel& channel) {
   Route& route = *channel.route;
-  for (const std::string& key : *channel.keys) {
-    auto row = route.by_key.lower_bound(key);
-    while (row->second != &channel) { ++row; }
-    route.by_key.erase(row);
-  }
-  route.channels.erase(route.channels.find(*channel.keys));
+  const Filter& filter = *channel.filter;
+  if (filter) { filters_.remove(route.number, *filter, channel); }
+  route.channels.erase(route.channels.find(filter));
   if (!route.channels.empty()) { return; }
   const std::uint64_t number = route.number;
   if (!route.ends_at) { index_.remove(*route.selector, number); }
@@ -142,6 +144,7 @@ void LiveRouter::match(const AppliedEntry& entry) {
 
 void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const AppliedEntry& entry) {
   match(entry);
+  filter_steps_ = 0;
   const wire::PublishColumns& columns = entry.events->columns();
   // Shares ownership with the run.
   ReadEvent event{.entry = {run, &*entry.events}, .offset = {}, .position = position_, .time_ms = entry.time_ms};
@@ -164,13 +167,20 @@ void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const 
 }
 
 void LiveRouter::distribute(Route& route, const ReadEvent& event, const AppliedTopic& topic) {
-  if (held_events_ >= held_events_max_) { end(route, event.position.prev()); }
+  const bool is_too_slow = route.has_filters() && filter_steps_ >= kFilterStepsPerHeldEvent * held_events_max_;
+  if (held_events_ >= held_events_max_ || is_too_slow) { end(route, event.position.prev()); }
   if (route.ends_at) { return; }
   route.last_match = event.position;
-  if (!route.has_keys()) { return append(route.channels.begin()->second, event, topic); }
-  const auto rows = route.by_key.equal_range(event.entry->key(event.ordinal));
-  for (auto row = rows.first; row != rows.second; ++row) { append(*row->second, event, topic); }
-  // The subscribers of other keys learn by a read that their topic is closed.
+  if (route.has_filters()) { return distribute_by_filter(route, event, topic); }
+  append(route.channels.begin()->second, event, topic);
+}
+
+void LiveRouter::distribute_by_filter(Route& route, const ReadEvent& event, const AppliedTopic& topic) {
+  const std::uint64_t visits_before = filters_.counts().visits;
+  filters_.find(route.number, event, found_channels_);
+  filter_steps_ += 1 + filters_.counts().visits - visits_before;
+  for (FilterIndex::Owner* const found : found_channels_) { append(static_cast<Channel&>(*found), event, topic); }
+  // Those whose filters reject the closing event learn by a read that their topic is closed.
   if (event.position == topic.lifecycle.closed_at && route.selector->single_topic()) { end(route, event.position); }
 }
 
@@ -200,7 +210,7 @@ void LiveRouter::end(Route& route, Position at) {
 // --- rounds
 
 void LiveRouter::make_due(Route& route) {
-  for (auto& [keys, channel] : route.channels) { make_due(channel); }
+  for (auto& [filter, channel] : route.channels) { make_due(channel); }
 }
 
 void LiveRouter::make_due(Channel& channel) {

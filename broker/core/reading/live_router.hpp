@@ -1,7 +1,7 @@
 // Matches applied entries against the subscribers of one thread that have caught up, and serves them in rounds
-// (docs/design/reading.md#live-delivery). Subscribers with the same selector and keys share a channel, which holds the
-// events that some of them have yet to get. An event finds its routes by topic, and their channels by key.
-// Deterministic, without sockets or clocks; one thread at a time.
+// (docs/design/reading.md#live-delivery). Subscribers with the same selector and filter share a channel, which holds
+// the events that some of them have yet to get. An event finds its routes by topic, and their channels by key or
+// header. Deterministic, without sockets or clocks; one thread at a time.
 #pragma once
 
 #include <boost/intrusive/list.hpp>
@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "broker/core/ports/applied_run.hpp"
+#include "broker/core/reading/filter_index.hpp"
 #include "broker/core/reading/selector_index.hpp"
 
 namespace weir::broker {
@@ -40,8 +41,8 @@ class LiveRouter {
   struct Route;
 
  public:
-  /// A subscriber gets only the events that have one of these, or all if there is none. Ascending, each once.
-  using Keys = std::vector<std::string>;
+  /// Null for a subscriber that gets all events of its topics.
+  using Filter = std::shared_ptr<const EventFilter>;
 
   /// A subscriber. It must leave before it is destroyed.
   class Member : public boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
@@ -75,12 +76,12 @@ class LiveRouter {
   /// `member` has read all that matches as of the entry `read_at`, and stands at `after`. False: later entries have
   /// passed this router already, so it must read again.
   [[nodiscard]] bool join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
-                          Keys keys = {});
+                          Filter filter = nullptr);
   /// Requires a live member.
   void leave(Member& member);
   /// How far a live member's cursor may move without passing an event that it has yet to get.
   [[nodiscard]] Position reached(const Member& member) const;
-  /// Of the last event that a live member's selector has matched here, whatever its key; 0 if there was none.
+  /// Of the last event that a live member's selector has matched here, whatever its filter; 0 if there was none.
   [[nodiscard]] static Position last_match(const Member& member) { return member.channel_->route->last_match; }
 
   /// Requires every run since the reads of all members, in order. Serves nobody.
@@ -94,6 +95,7 @@ class LiveRouter {
 
   [[nodiscard]] std::size_t route_count() const { return routes_.size(); }
   [[nodiscard]] std::size_t held_events() const { return held_events_; }
+  [[nodiscard]] const FilterIndex& filters() const { return filters_; }
 
  private:
   using Members = boost::intrusive::list<Member, boost::intrusive::constant_time_size<false>>;
@@ -106,22 +108,24 @@ class LiveRouter {
     Position lowest = {};     ///< of those that have
     bool is_repeated = false;
   };
-  struct Channel {
+  struct Channel : FilterIndex::Owner {
     Route* route = nullptr;
-    const Keys* keys = nullptr;  ///< its name in the route
-    Members members = {};        ///< without Round::waiting
+    const Filter* filter = nullptr;  ///< its name in the route
+    Members members = {};            ///< without Round::waiting
     std::unique_ptr<Round> round = nullptr;
   };
-  /// Channels of one selector: either the one without keys, or those with keys. Never empty.
+  struct ByTerms {
+    bool operator()(const Filter& one, const Filter& other) const { return other && (!one || *one < *other); }
+  };
+  /// Channels of one selector: either the one without a filter, or those with filters. Never empty.
   struct Route {
     std::uint64_t number = 0;
     std::shared_ptr<const Selector> selector = nullptr;
     std::optional<Position> ends_at = {};  ///< if set, it is not in the index and takes no events or members
     Position last_match = {};
-    std::map<Keys, Channel> channels = {};
-    std::multimap<std::string_view, Channel*> by_key = {};  ///< each channel under each of its keys
+    std::map<Filter, Channel, ByTerms> channels = {};
 
-    [[nodiscard]] bool has_keys() const { return !by_key.empty(); }
+    [[nodiscard]] bool has_filters() const { return channels.begin()->first != nullptr; }
   };
   /// The routes in `matches_` that want one topic of an entry.
   struct Wanted {
@@ -130,12 +134,13 @@ class LiveRouter {
     Offset next_offset = {};
   };
 
-  [[nodiscard]] Route& route_of(std::shared_ptr<const Selector> selector, const Keys& keys);
-  [[nodiscard]] static Channel& channel_of(Route& route, Keys keys);
+  [[nodiscard]] Route& route_of(std::shared_ptr<const Selector> selector, const Filter& filter);
+  [[nodiscard]] Channel& channel_of(Route& route, Filter filter);
   [[nodiscard]] Position end_of(const Channel& channel) const { return channel.route->ends_at.value_or(position_); }
   void match(const AppliedEntry& entry);
   void add_events(const std::shared_ptr<const AppliedRun>& run, const AppliedEntry& entry);
   void distribute(Route& route, const ReadEvent& event, const AppliedTopic& topic);
+  void distribute_by_filter(Route& route, const ReadEvent& event, const AppliedTopic& topic);
   void append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic);
   void end_routes_of(std::string_view removed_topic);
   void end(Route& route, Position at);
@@ -151,16 +156,19 @@ class LiveRouter {
   std::size_t held_events_max_;
   std::unordered_map<std::uint64_t, Route> routes_;
   SelectorIndex index_;
+  FilterIndex filters_;           ///< of all channels, each in the scope of its route's number
   std::deque<Channel*> due_;      ///< those with a round, each once
   std::size_t served_count_ = 0;  ///< of the first of them, since it came to the front
   Member* serving_ = nullptr;     ///< null once it has left
   std::size_t held_events_ = 0;
+  std::uint64_t filter_steps_ = 0;  ///< for the present entry: searches, and filters that they have visited
   raft::Index index_passed_;
   Position position_;
   Position stale_before_;
   bool dates_losses_ = false;
   // These keep their memory between entries.
   std::vector<std::uint64_t> found_;
+  std::vector<FilterIndex::Owner*> found_channels_;
   std::vector<Route*> matches_;
   std::vector<Wanted> wanted_;
 };

@@ -122,7 +122,8 @@ std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::stri
   if (!trim(request.body).empty()) { return refuse("a claim takes no body; put its parameters into the URL"); }
   const auto query = Query::parse(
       request.query,
-      {"topic", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "timeout", "data", "claim_id"}, "topic");
+      {"topic", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "timeout", "data", "claim_id"},
+      {"topic"});
   if (!query) { return refuse(query.error()); }
   std::vector<std::string> topics;
   for (const Query::Parameter& parameter : query->parameters()) {

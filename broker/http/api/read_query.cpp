@@ -199,7 +199,6 @@ Taken take_sizes(ReadQuery& plan, const Query& query) {
 }
 
 Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits) {
-  if (const auto key = query.get_text("key")) { plan.key = std::string(*key); }
   const auto data = query.get("data");
   if (data && *data != "base64") { return refuse("data= can only be base64"); }
   if (data) { plan.data = DataForm::base64; }
@@ -302,13 +301,38 @@ std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view
   return {};
 }
 
+std::expected<void, std::string> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
+                                             const std::vector<std::string>& headers) {
+  if (keys.empty() && headers.empty()) { return {}; }
+  if (keys.size() > kFilterKeysMax || headers.size() > kFilterHeadersMax) {
+    return std::unexpected("a filter has at most " + std::to_string(kFilterKeysMax) + " keys and " +
+                           std::to_string(kFilterHeadersMax) + " headers");
+  }
+  EventFilter filter{.keys = {keys.begin(), keys.end()}};
+  for (const std::string_view term : headers) {
+    const std::string_view name = term.substr(0, term.find(':'));
+    if (name == term || !is_token(name)) {
+      return std::unexpected("header must be NAME:VALUE, with an HTTP token as its name, not " + values::quoted(term));
+    }
+    filter.headers[to_lower(name)].emplace(term.substr(name.size() + 1));
+  }
+  if (!headers.empty() && std::holds_alternative<FromState>(plan.from)) {
+    return std::unexpected("from=state takes no header: the filter would hide later values and deletes of a key");
+  }
+  if (!filter.single_key() && std::holds_alternative<FromLast>(plan.from)) {
+    return std::unexpected("from=-N takes one key and no header; for the last matches of a filter, use order=desc");
+  }
+  plan.filter = std::make_shared<const EventFilter>(std::move(filter));
+  return {};
+}
+
 std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name, const HttpLimits& limits,
                                              std::uint64_t now_ms, Transport transport) {
   const auto query = Query::parse(
-      request.query,
-      {"topic", "from", "limit", "max_bytes", "wait", "follow", "until", "key", "data", "consistency", "missing",
-       "min_position", "timeout", "partition", "order", "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
-      "topic");
+      request.query, {"topic",     "from",   "limit",  "max_bytes",   "wait",        "follow",       "until",
+                      "key",       "header", "data",   "consistency", "missing",     "min_position", "timeout",
+                      "partition", "order",  "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
+      {"topic", "key", "header"});
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, name);
@@ -319,6 +343,8 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   if (taken) { taken = take_sizes(plan, *query); }
   if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
+  auto filtered = take_filter(plan, query->get_texts("key"), query->get_texts("header"));
+  if (!filtered) { return refuse(std::move(filtered.error())); }
   return plan;
 }
 
@@ -331,8 +357,9 @@ std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::st
   Taken taken = take_selector(plan, *query, topic);
   if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
-  plan.key = plan.key.value_or("");
-  plan.from = FromKey{.key = *plan.key, .count = 1, .wants_tombstone = false};
+  const std::string key(query->get_text("key").value_or(""));
+  plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {key}});
+  plan.from = FromKey{.key = key, .count = 1, .wants_tombstone = false};
   plan.limit = 1;
   return plan;
 }

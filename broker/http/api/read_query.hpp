@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/http/api/event_json.hpp"
@@ -61,6 +62,10 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 
 /// Restricts a read of one topic to the partition whose number is `text`.
 [[nodiscard]] std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view text);
+
+/// Sets the filter of a plan that has its `from`, unless there are no terms. Each of `headers` is NAME:VALUE.
+[[nodiscard]] std::expected<void, std::string> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
+                                                           const std::vector<std::string>& headers);
 
 /// `name`: the decoded path after /v1/events/. If it is empty, `topic=` parameters name the patterns.
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name,

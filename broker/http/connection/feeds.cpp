@@ -94,11 +94,11 @@ void Feeds::keep_up() {
 }
 
 void Feeds::renew_cursors() {
-  std::vector<std::shared_ptr<Feed>> keyed;  // sending may remove feeds
+  std::vector<std::shared_ptr<Feed>> filtered;  // sending may remove feeds
   for (const auto& [sid, feed] : feeds_) {
-    if (feed->was_caught_up_ && feed->subscription_->delivery().plan().key) { keyed.push_back(feed); }
+    if (feed->was_caught_up_ && feed->subscription_->delivery().plan().filter) { filtered.push_back(feed); }
   }
-  for (const auto& feed : keyed) {
+  for (const auto& feed : filtered) {
     if (!feed->awaits_events() || !transport_.queued().wants_more()) { continue; }
     if (feed->is_live()) { feed->subscription_->keep_up(*feed); }
     if (!feed->subscription_->take_renewal()) { continue; }

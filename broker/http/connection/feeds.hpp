@@ -126,7 +126,7 @@ class Feeds {
   void resume();
   /// Moves the cursors of live feeds to where their thread is.
   void keep_up();
-  /// Call once a heartbeat. Repeats `caught-up` for those whose key filter has passed over events.
+  /// Call once a heartbeat. Repeats `caught-up` for those whose filter has passed over events.
   void renew_cursors();
   /// Call with each tick. Repeats `caught-up` when the node has turned stale or current. True: the client must be sent
   /// away, as a feed waits for events that this node may lack.

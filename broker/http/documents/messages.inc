@@ -2,7 +2,8 @@ R"json({
 "client": {
   "sub": {"summary": "Subscribe to topics and patterns", "payload": {"type": "object", "required": ["op", "sid", "topic"], "properties": {
     "op": {"const": "sub"}, "rid": {"type": "integer"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
-    "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "key": {"type": "string"}, "data": {"const": "base64"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "data": {"const": "base64"},
+    "key": {"type": ["string", "array"], "description": "Only events with one of these keys."}, "header": {"type": ["string", "array"], "description": "Each is `NAME:VALUE`. Only events that have one of the values of each name."},
     "limit": {"type": "integer"}, "credit": {"type": "integer", "description": "How many events may be sent before the next credit."}
   }}, "examples": [{"payload": {"op": "sub", "sid": 1, "topic": "orders/**", "from": "earliest", "credit": 256}}]},
   "credit": {"summary": "Allow more events", "payload": {"type": "object", "required": ["op", "sid", "n"], "properties": {

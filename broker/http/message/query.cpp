@@ -36,7 +36,7 @@ std::string form_text(std::string_view sent) {
 }  // namespace
 
 std::expected<Query, std::string> Query::parse(std::string_view text, std::initializer_list<std::string_view> known,
-                                               std::string_view repeatable) {
+                                               std::initializer_list<std::string_view> repeatable) {
   Query query;
   while (!text.empty()) {
     const auto end = text.find('&');
@@ -53,7 +53,8 @@ std::expected<Query, std::string> Query::parse(std::string_view text, std::initi
       for (const std::string_view word : known) { (error += ' ') += word; }
       return std::unexpected(std::move(error));
     }
-    if (*name != repeatable && query.get(*name)) { return std::unexpected("parameter '" + *name + "' occurs twice"); }
+    const bool may_repeat = std::ranges::find(repeatable, *name) != repeatable.end();
+    if (!may_repeat && query.get(*name)) { return std::unexpected("parameter '" + *name + "' occurs twice"); }
     query.parameters_.push_back({std::move(*name), std::move(*value), form_text(sent)});
   }
   return query;
@@ -69,6 +70,14 @@ std::optional<std::string_view> Query::get_text(std::string_view name) const {
   const auto found = std::ranges::find(parameters_, name, &Parameter::name);
   if (found == parameters_.end()) { return std::nullopt; }
   return found->text.empty() ? found->value : found->text;
+}
+
+std::vector<std::string> Query::get_texts(std::string_view name) const {
+  std::vector<std::string> texts;
+  for (const Parameter& parameter : parameters_) {
+    if (parameter.name == name) { texts.push_back(parameter.text.empty() ? parameter.value : parameter.text); }
+  }
+  return texts;
 }
 
 void Query::keep_plus(std::string_view name) {

@@ -31,11 +31,13 @@ class Query {
   /// The error names the first parameter that breaks this.
   [[nodiscard]] static std::expected<Query, std::string> parse(std::string_view text,
                                                                std::initializer_list<std::string_view> known,
-                                                               std::string_view repeatable = {});
+                                                               std::initializer_list<std::string_view> repeatable = {});
 
   /// Keeps each '+', for topics, where it is a wildcard, and for times, where it can be the sign of a zone.
   [[nodiscard]] std::optional<std::string_view> get(std::string_view name) const;
   [[nodiscard]] std::optional<std::string_view> get_text(std::string_view name) const;
+  /// The same for each value of a repeatable parameter.
+  [[nodiscard]] std::vector<std::string> get_texts(std::string_view name) const;
   /// True if the value was sent with a '+'.
   [[nodiscard]] bool has_plus(std::string_view name) const;
   /// Makes get_text() return this value with each '+' as it was sent.

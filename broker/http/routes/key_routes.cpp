@@ -39,7 +39,7 @@ boost::asio::awaitable<std::expected<std::optional<ReadEvent>, Failure>> first_e
 Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   auto query = parse_key_read(*request, topic, connection->thread().limits());
   if (!query) { co_return to_response(query.error()); }
-  const std::string key = *query->key;
+  const std::string key = *query->filter->single_key();
   const DataForm data = query->data;
   ReadPlan plan = *std::move(query);
   LateWatch watch(connection);

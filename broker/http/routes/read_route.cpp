@@ -20,7 +20,7 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// How many reads one pull may take if few events match its key. After that, it returns what it has, and a cursor.
+/// How many reads one pull may take if few events match its filter. After that, it returns what it has, and a cursor.
 constexpr int kBatchesPerPullMax = 64;
 constexpr std::uint64_t kEventsPerRead = 1000;
 constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
@@ -113,7 +113,7 @@ Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscrip
     }
     connection->end_watch();
   }
-  // An empty page backward means the beginning, so the search for a rare key goes on while its client waits.
+  // An empty page backward means the beginning, so the search for a rare match goes on while its client waits.
   const auto is_searching = [&] { return plan.is_backward() && page && body.count() == 0 && !page->up_to_date; };
   if (is_searching()) {
     connection->watch();
@@ -223,7 +223,7 @@ constexpr Operation kReadOperation{
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
-  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "data", "missing", "consistency", "min_position", "timeout",
+  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "only_header", "data", "missing", "consistency", "min_position", "timeout",
     "accept_of_read", "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {

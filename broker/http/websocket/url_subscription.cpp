@@ -14,8 +14,8 @@ namespace weir::broker::http {
 namespace {
 
 /// On /v1/ws, these ask for a subscription. Others, such as a cache buster, are ignored there.
-constexpr std::array<std::string_view, 14> kReadParameters = {
-    "topic", "partition",    "from",        "until",       "key",           "data",        "limit",
+constexpr std::array<std::string_view, 15> kReadParameters = {
+    "topic", "partition",    "from",        "until",       "key",           "header",      "data",  "limit",
     "order", "min_position", "consistency", "lastEventId", "Last-Event-ID", "lastEventID", "credit"};
 /// These only modify one.
 constexpr std::array<std::string_view, 3> kModifiers = {"prefer", "wait", "timeout"};

@@ -48,7 +48,7 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
 }
 
 bool may_see_all(const wire::PublishView& entry, const ReadScope& plan) {
-  return !plan.key &&
+  return !plan.filter &&
          std::ranges::all_of(entry.topics(), [&plan](std::string_view topic) { return plan.selector->matches(topic); });
 }
 

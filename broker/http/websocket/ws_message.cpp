@@ -59,20 +59,24 @@ Text text_or_number(const Frame& frame, std::string_view name) {
   return text_of(frame, name);
 }
 
-std::expected<std::vector<std::string>, std::string> topics_of(const Frame& frame) {
-  const auto raw = frame.raw("topic");
-  if (!raw) { return std::unexpected("'topic' is missing"); }
-  std::vector<std::string> topics;
+/// Accepts a string, or an array of one or more. Empty if the member is missing.
+std::expected<std::vector<std::string>, std::string> texts_of(const Frame& frame, const std::string& name,
+                                                              std::size_t bytes_max = SIZE_MAX) {
+  std::vector<std::string> texts;
+  const auto raw = frame.raw(name);
+  if (!raw) { return texts; }
   const bool several = json_kind(*raw) == JsonKind::array;
   const auto elements = several ? json_elements(*raw) : std::vector<std::string_view>{*raw};
   for (const std::string_view element : elements) {
     if (json_kind(element) != JsonKind::string) {
-      return std::unexpected("'topic' must be a string or an array of them");
+      return std::unexpected("'" + name + "' must be a string or an array of them");
     }
-    topics.push_back(json_unquoted(element));
+    if (texts.emplace_back(json_unquoted(element)).size() > bytes_max) {
+      return std::unexpected("'" + name + "' has at most " + std::to_string(bytes_max) + " bytes, as in an event");
+    }
   }
-  if (topics.empty()) { return std::unexpected("'topic' is empty"); }
-  return topics;
+  if (texts.empty()) { return std::unexpected("'" + name + "' is empty"); }
+  return texts;
 }
 
 std::expected<void, std::string> only_members(const Frame& frame, std::string_view known) {
@@ -102,13 +106,12 @@ std::expected<void, std::string> take_range(ReadQuery& plan, const Frame& frame,
 
 std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Frame& frame) {
   ReadQuery& plan = subscribe.plan;
-  auto key = text_of(frame, "key");
-  auto data = text_of(frame, "data");
-  if (!key || !data) { return std::unexpected(!key ? key.error() : data.error()); }
-  if (key->value_or("").size() > kKeyBytesMax) {
-    return std::unexpected("'key' has at most " + std::to_string(kKeyBytesMax) + " bytes, as in an event");
-  }
-  plan.key = std::move(*key);
+  const auto keys = texts_of(frame, "key", kKeyBytesMax);
+  const auto headers = texts_of(frame, "header", kKeptHeaderBytesMax + 1);  // with the colon
+  if (!keys || !headers) { return std::unexpected(keys ? headers.error() : keys.error()); }
+  if (auto taken = take_filter(plan, *keys, *headers); !taken) { return taken; }
+  const auto data = text_of(frame, "data");
+  if (!data) { return std::unexpected(data.error()); }
   if (*data && **data != "base64") { return std::unexpected("'data' can only be base64"); }
   if (*data) { plan.data = DataForm::base64; }
   for (const auto& [name, slot] : {std::pair{"credit", &subscribe.credit}}) {
@@ -127,10 +130,10 @@ std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Fram
 
 WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::uint64_t now_ms) {
   if (!frame.sid) { return frame.refuse(bad_request("sub needs a 'sid' of your choice: a whole number")); }
-  auto known = only_members(frame, " op sid rid topic partition from until key data credit limit ");
+  auto known = only_members(frame, " op sid rid topic partition from until key header data credit limit ");
   if (!known) { return frame.refuse(bad_request(std::move(known.error()))); }
-  const auto topics = topics_of(frame);
-  if (!topics) { return frame.refuse(bad_request(topics.error())); }
+  const auto topics = texts_of(frame, "topic");
+  if (!topics || topics->empty()) { return frame.refuse(bad_request(topics ? "'topic' is missing" : topics.error())); }
   auto selector = parse_selector({topics->begin(), topics->end()});
   if (!selector) { return frame.refuse(bad_request(std::move(selector.error()))); }
   WsSubscribe subscribe{*frame.sid, websocket_plan(limits), std::nullopt, frame.rid};
@@ -183,7 +186,7 @@ WsOperation parse_claim(const Frame& frame, const Lineage& lineage, const HttpLi
   if (!known) { return frame.refuse(bad_request(known.error())); }
   auto texts = claim_members(
       frame, {"group", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "claim_id", "data"});
-  const auto topics = frame.raw("topic") ? topics_of(frame) : std::vector<std::string>();
+  const auto topics = texts_of(frame, "topic");
   if (!texts || !topics) { return frame.refuse(bad_request(texts ? topics.error() : texts.error())); }
   auto claim = claim_of((*texts)["group"], *topics, *texts, lineage, limits, now_ms);
   if (!claim) { return frame.refuse(std::move(claim.error())); }

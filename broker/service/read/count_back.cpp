@@ -52,7 +52,7 @@ asio::awaitable<std::expected<Position, Failure>> count_back(std::shared_ptr<Net
   for (ReadState from{.after = *place, .direction = Direction::backward}; count > 0;) {
     const bool is_abandoned = ++reads > kUnwatchedReadsMax && has_left && has_left();
     if (is_abandoned || thread->draining()) { co_return std::unexpected(failure_of(ReadError::stopping)); }
-    const std::uint64_t wanted = plan.key ? kNoLimit : count;
+    const std::uint64_t wanted = plan.filter ? kNoLimit : count;
     const auto batch = co_await read_retained(thread, plan.selector, from, wanted);
     if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
     for (const ReadEvent& event : batch->events) {

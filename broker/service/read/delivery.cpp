@@ -36,6 +36,15 @@ bool leaves_batch_open(const ReadEvent& event) {
   return number_after(mark->find(' ')) + 1 < number_after(mark->rfind(' '));
 }
 
+void drop_rejected(const EventFilter& filter, Step& step) {
+  const auto is_wanted = [&filter](const ReadEvent& event) { return filter.matches(event); };
+  if (std::ranges::all_of(step.events, is_wanted)) { return; }
+  auto wanted = std::make_shared<std::vector<ReadEvent>>();
+  std::ranges::copy_if(step.events, std::back_inserter(*wanted), is_wanted);
+  step.events = *wanted;
+  step.owner = std::move(wanted);
+}
+
 bool is_placed_at(const From& from, const ReadStart& start) {
   if (const auto* at = std::get_if<FromOffset>(&from)) {
     return at->offset <= start.first_offset || at->offset == start.next_offset;
@@ -104,9 +113,9 @@ std::optional<std::uint64_t> Delivery::left() const {
 ReadLimits Delivery::limits(std::uint64_t events, std::size_t bytes, std::uint64_t credit) const {
   // One event beyond the credit shows whether the reader has caught up.
   const std::uint64_t needed = credit < events ? credit + 1 : events;
-  // With a key, most events may be skipped. So reads grow for as long as the reader passes all that they return.
+  // With a filter, most events may be skipped. So reads grow for as long as the reader passes all that they return.
   const std::uint64_t wanted =
-      plan_.key ? std::clamp(std::uint64_t{2} * passed_count_, needed, events) : std::min(needed, left_);
+      plan_.filter ? std::clamp(std::uint64_t{2} * passed_count_, needed, events) : std::min(needed, left_);
   return {.events_max = static_cast<std::size_t>(wanted), .bytes_max = bytes};
 }
 
@@ -195,7 +204,8 @@ void Delivery::reset_offsets() {
 }
 
 Step Delivery::take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room, std::uint64_t credit) {
-  Step step = advance(*batch, batch->events, now_ms, room, credit);
+  const Offer offer{.events = batch->events, .filter = plan_.filter.get(), .room = room, .credit = credit};
+  Step step = advance(*batch, offer, now_ms);
   if (!step.owner) { step.owner = std::move(batch); }
   return step;
 }
@@ -219,14 +229,14 @@ Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
     batch.has_holes = pushed.topic->has_holes;
     batch.spans_partitions = pushed.topic->has_partitions && !plan_.selector->patterns.front().is_partition();
   }
-  batch.has_holes = batch.has_holes || plan_.key.has_value();  // the offsets of other keys pass unseen
-  return advance(batch, pushed.events, now_ms, room, kNoLimit);
+  batch.has_holes = batch.has_holes || plan_.filter != nullptr;  // the offsets of rejected events pass unseen
+  return advance(batch, {.events = pushed.events, .room = room}, now_ms);
 }
 
 void Delivery::pass_to(Position position, Position last_match) {
-  if (plan_.key) {
+  if (plan_.filter) {
     has_holes_ = true;
-    // Unless it has another key, the client has got it or is about to.
+    // Unless the filter has rejected it, the client has got it or is about to.
     if (last_match <= position) { filtered_to_ = std::max(filtered_to_, last_match); }
   }
   state_.after = std::max(state_.after, position);
@@ -239,10 +249,9 @@ bool Delivery::take_renewal() {
   return true;
 }
 
-Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room,
-                       std::uint64_t credit) {
+Step Delivery::advance(const ReadBatch& batch, const Offer& offer, std::uint64_t now_ms) {
   Step step;
-  if (!follow_lifecycle(batch, events)) { return step; }
+  if (!follow_lifecycle(batch, offer.events)) { return step; }
   step.gap = gap_below(batch);
   if (step.gap) { return step; }
   has_holes_ = has_holes_ || batch.has_holes;
@@ -257,24 +266,15 @@ Step Delivery::advance(const ReadBatch& batch, std::span<const ReadEvent> events
     return step;
   }
   if (plan_.mode == Mode::stream) { step.removal = std::exchange(removal_, std::nullopt); }
-  if (pass(events, room, credit, step)) {
+  if (pass(offer, step)) {
     step.caught_up = batch.up_to_date;
-    pass_end(batch, events, now_ms);
+    pass_end(batch, offer.events, now_ms);
   }
   step.finished = finished_;
   passed_count_ = static_cast<std::uint32_t>(step.events.size());
-  if (plan_.key) { filter_by_key(step); }
+  if (offer.filter != nullptr) { drop_rejected(*offer.filter, step); }
   renew_cursor(batch.stale_before, step);
   return step;
-}
-
-void Delivery::filter_by_key(Step& step) const {
-  const auto is_wanted = [this](const ReadEvent& event) { return plan_.wants(event); };
-  if (std::ranges::all_of(step.events, is_wanted)) { return; }
-  auto wanted = std::make_shared<std::vector<ReadEvent>>();
-  std::ranges::copy_if(step.events, std::back_inserter(*wanted), is_wanted);
-  step.events = *wanted;
-  step.owner = std::move(wanted);
 }
 
 void Delivery::renew_cursor(Position stale_before, Step& step) {
@@ -287,12 +287,13 @@ void Delivery::renew_cursor(Position stale_before, Step& step) {
   if (step.renews_cursor) { client_position_ = position_; }
 }
 
-bool Delivery::pass(std::span<const ReadEvent> events, Room room, std::uint64_t credit, Step& step) {
+bool Delivery::pass(const Offer& offer, Step& step) {
+  auto [events, filter, room, credit] = offer;
   std::size_t taken = 0;
   for (const ReadEvent& event : events) {
     finished_ = finished_ || left_ == 0 || beyond_end(event);
     if (finished_) { break; }
-    const bool wanted = plan_.wants(event);
+    const bool wanted = filter == nullptr || filter->matches(event);
     step.needs_credit = wanted && credit == 0;
     if (step.needs_credit) { return false; }
     const std::size_t size = wanted ? text_bytes(event) : 0;

@@ -1,5 +1,5 @@
-// Selects the events that one reader gets: filters by key, stops at limits and ends, and detects gaps. Shared by pull,
-// ndjson, SSE and WebSocket. Does no I/O and never waits. Used by one coroutine at a time.
+// Selects the events that one reader gets: applies its filter, stops at limits and ends, and detects gaps. Shared by
+// pull, ndjson, SSE and WebSocket. Does no I/O and never waits. Used by one coroutine at a time.
 #pragma once
 
 #include <cstddef>
@@ -79,7 +79,7 @@ class Delivery {
   /// Whether the single topic was closed at the last read.
   [[nodiscard]] bool is_closed() const { return lifecycle_.is_closed(); }
 
-  /// Takes as many events as there is room and credit for. Those of other keys need neither.
+  /// Takes as many events as there is room and credit for. Those that the filter rejects need neither.
   [[nodiscard]] Step take(std::shared_ptr<const ReadBatch> batch, std::uint64_t now_ms, Room room = {},
                           std::uint64_t credit = kNoLimit);
   /// The same for a live reader, which is offered only what it wants. The step is empty if an event lies below its
@@ -90,24 +90,29 @@ class Delivery {
   [[nodiscard]] bool may_be_pushed() const { return plan_.mode == Mode::stream && !plan_.has_until(); }
   /// Moves a live reader to a position up to which it wants nothing. `last_match`: as LiveRouter's.
   void pass_to(Position position, Position last_match);
-  /// Whether the key filter has passed over events behind the client's cursor. If so, the caller sends it a new one.
+  /// Whether the filter has passed over events behind the client's cursor. If so, the caller sends it a new one.
   [[nodiscard]] bool take_renewal();
 
  private:
-  [[nodiscard]] Step advance(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms, Room room,
-                             std::uint64_t credit);
+  /// Events that may come next.
+  struct Offer {
+    std::span<const ReadEvent> events;
+    const EventFilter* filter = nullptr;  ///< that they have yet to pass; the router has applied it to pushed ones
+    Room room;
+    std::uint64_t credit = kNoLimit;
+  };
+
+  [[nodiscard]] Step advance(const ReadBatch& batch, const Offer& offer, std::uint64_t now_ms);
   /// Notes what has become of the single topic. False: the batch is void, and has to be read again.
   bool follow_lifecycle(const ReadBatch& batch, std::span<const ReadEvent> events);
   /// Drops all that was known of the offsets of a topic that is forgotten.
   void reset_offsets();
-  /// Leaves in `step` the events that have the plan's key.
-  void filter_by_key(Step& step) const;
   /// Sets Step::renews_cursor.
   void renew_cursor(Position stale_before, Step& step);
   /// Moves past events until one has no room or credit, lies beyond the end, or follows a gap that has to wait for the
   /// next step. Sets Step::events to those that it passed, wanted or not. False: the reader has to read the others
   /// again.
-  bool pass(std::span<const ReadEvent> events, Room room, std::uint64_t credit, Step& step);
+  bool pass(const Offer& offer, Step& step);
   /// Moves to where the batch ends, after all of its events.
   void pass_end(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms);
   bool beyond_end(const ReadEvent& event) const;
@@ -134,7 +139,7 @@ class Delivery {
   TopicLifecycle lifecycle_;
   Position wanted_after_;             ///< forgotten topics up to here had expired before the read began
   Position client_position_;          ///< a client that has caught up has a cursor from here on
-  Position filtered_to_;              ///< of the last event that had another key
+  Position filtered_to_;              ///< of the last event that the filter has rejected
   std::uint32_t passed_count_ = 0;    ///< events in the last step, wanted or not
   std::optional<LossCause> removal_;  ///< yet to be reported
   bool dates_losses_;                 ///< the feature level allows them in cursors

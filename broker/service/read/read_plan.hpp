@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
+#include "broker/core/reading/event_filter.hpp"
 #include "broker/service/access/authorize.hpp"
 
 namespace weir::broker {
@@ -43,7 +44,7 @@ struct ReadScope {
   /// How many events to return in total, or kNoLimit.
   std::uint64_t limit = 0;
   std::size_t bytes_max = 0;
-  std::optional<std::string> key;
+  std::shared_ptr<const EventFilter> filter;  ///< null for all events of the topics
   std::uint32_t wait_ms = 0;
   Mode mode = Mode::pull;
   Missing missing = Missing::error;
@@ -57,7 +58,7 @@ struct ReadScope {
     return !std::holds_alternative<std::monostate>(until) && !std::holds_alternative<UntilLast>(until);
   }
   [[nodiscard]] bool ends_with_topic() const { return implies_until_last || std::holds_alternative<UntilLast>(until); }
-  [[nodiscard]] bool wants(const ReadEvent& event) const { return !key || event.entry->key(event.ordinal) == *key; }
+  [[nodiscard]] bool wants(const ReadEvent& event) const { return !filter || filter->matches(event); }
   [[nodiscard]] std::optional<std::string_view> single_topic() const { return selector->single_topic(); }
 };
 
@@ -74,6 +75,9 @@ using HasLeft = std::function<bool()>;
 inline constexpr std::uint64_t kNoLimit = std::numeric_limits<std::uint64_t>::max();
 /// How many patterns one reader can name.
 inline constexpr std::size_t kPatternsMax = 64;
+/// The most terms of a filter. Each takes a row in the router, and a reader tests each header on all that it passes.
+inline constexpr std::size_t kFilterKeysMax = 64;
+inline constexpr std::size_t kFilterHeadersMax = 16;
 /// The most events for `key=K&from=-N`. The search holds the position of each.
 inline constexpr std::uint64_t kLastOfKeyMax = 100'000;
 

@@ -136,7 +136,7 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
 std::size_t idle_bytes(const ReadPlan& plan) {
   constexpr std::size_t kAroundBytes = 704;
   constexpr std::size_t kPatternBytes = 256;
-  std::size_t bytes = sizeof(Subscription) + kAroundBytes + 2 * plan.key.value_or("").size();
+  std::size_t bytes = sizeof(Subscription) + kAroundBytes + (plan.filter ? plan.filter->bytes() : 0);
   for (const Pattern& pattern : plan.selector->patterns) { bytes += kPatternBytes + pattern.text().size(); }
   return bytes;
 }
@@ -180,15 +180,16 @@ asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<C
   }
   const auto* const last = std::get_if<FromLast>(&plan.from);
   const std::uint64_t last_count = last == nullptr ? 0 : last->count;
-  if (plan.key && last_count > kLastOfKeyMax) {
+  const auto single_key = plan.filter ? plan.filter->single_key() : std::nullopt;
+  if (single_key && last_count > kLastOfKeyMax) {
     co_return std::unexpected(
         bad_request("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events"));
   }
   const bool counts_back = plan.has_until() && (last_count > 0 || plan.is_backward());
   if (counts_back) {
     plan.from = FromLast{0};
-  } else if (plan.key && last_count > 0) {
-    plan.from = FromKey{.key = *plan.key, .count = last_count};
+  } else if (single_key && last_count > 0) {
+    plan.from = FromKey{.key = *single_key, .count = last_count};
   }
   if (auto* const key = std::get_if<FromKey>(&plan.from)) { key->reads_max = kUnwatchedSearchReadsMax; }
   auto start = co_await find_start(thread, plan, status->epoch);
@@ -311,9 +312,7 @@ Gateway::Watch Subscription::watch(std::move_only_function<void()> wake) {
 
 bool Subscription::join(LiveRouter::Member& member) {
   const ReadScope& plan = delivery_.plan();
-  LiveRouter::Keys keys;
-  if (plan.key) { keys.push_back(*plan.key); }
-  if (!thread_->live().router().join(member, plan.selector, delivery_.state().after, read_at_, std::move(keys))) {
+  if (!thread_->live().router().join(member, plan.selector, delivery_.state().after, read_at_, plan.filter)) {
     return false;
   }
   thread_->metrics().live_subscriptions.fetch_add(1, std::memory_order_relaxed);
