@@ -4,6 +4,12 @@
 #include <utility>
 
 namespace weir::wire {
+namespace {
+
+constexpr auto kUnsets = std::to_array<std::pair<std::size_t, bool TopicChange::*>>(
+    {{4, &TopicChange::unsets_compact}, {5, &TopicChange::unsets_copied_ids}, {6, &TopicChange::unsets_expire}});
+
+}  // namespace
 
 SenderSettings SenderChange::applied_to(SenderSettings settings) const {
   settings.lines = lines.value_or(settings.lines);
@@ -21,44 +27,66 @@ bool TopicSettings::are_like(TopicSettings other) const {
   return *this == other;
 }
 
-TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
-  auto all = settings.in_order();
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].kind == Setting::Kind::keep) { all[i] = before.in_order()[i]; }
+SettingSlots TopicSettings::all() const {
+  const auto slot = [](std::optional<std::uint64_t> number) { return number ? Setting::of(*number) : Setting{}; };
+  return {age_ms, bytes, count, dedup_ms, slot(compact), slot(keeps_copied_ids), slot(expire_ms)};
+}
+
+TopicSettings TopicSettings::of(const SettingSlots& all) {
+  const auto number = [](Setting slot) {
+    return slot.kind < Setting::Kind::off ? std::nullopt : std::optional(slot.value);
+  };
+  const auto is_on = [&number](Setting slot) { return number(slot).transform([](std::uint64_t n) { return n != 0; }); };
+  return {all[0], all[1], all[2], all[3], is_on(all[4]), is_on(all[5]), number(all[6])};
+}
+
+SettingSlots TopicChange::named() const {
+  SettingSlots all = settings.all();
+  for (const auto& [slot, unsets] : kUnsets) {
+    all[slot] = all[slot] == Setting{} && !(this->*unsets) ? kKept : all[slot];
   }
-  TopicSettings after = TopicSettings::from(all);
-  const bool keeps_compact = action == TopicAction::change && !settings.compact && !unsets_compact;
-  after.compact = keeps_compact ? before.compact : settings.compact;
+  return all;
+}
+
+void TopicChange::name(const SettingSlots& all) {
+  settings = TopicSettings::of(all);
+  for (const auto& [slot, unsets] : kUnsets) { this->*unsets = all[slot] == Setting{}; }
+}
+
+TopicSettings TopicChange::applied_to(const TopicSettings& before) const {
+  SettingSlots all = named();
+  for (const auto& row : values::kSlottedSettings) {
+    const bool stays =
+        action == TopicAction::change || (row.on_put == values::TopicSetting::stays && action != TopicAction::remove);
+    if (all[row.slot] == kKept) { all[row.slot] = stays ? before.all()[row.slot] : Setting{}; }
+  }
+  TopicSettings after = TopicSettings::of(all);
   // A creation never shortens the window of a topic that exists.
   if (action == TopicAction::create && after.dedup_ms == Setting{} && before.dedup_ms.kind == Setting::Kind::retained) {
     after.dedup_ms = before.dedup_ms;
   }
-  const bool names_copied_ids = settings.keeps_copied_ids || unsets_copied_ids || action == TopicAction::remove;
-  after.keeps_copied_ids = names_copied_ids ? settings.keeps_copied_ids : before.keeps_copied_ids;
-  const bool names_expire = settings.expire_ms || unsets_expire || action == TopicAction::remove;
-  after.expire_ms = names_expire ? settings.expire_ms : before.expire_ms;
   return after;
 }
 
 Level TopicChange::level() const {
-  if (action == TopicAction::erase_key) { return Level::erased_keys; }
-  if (action == TopicAction::copy) { return Level::standby_copies; }
-  const unsigned flags = unsigned{senders.flags_on} | senders.flags_off;
-  if ((flags & std::to_underlying(SenderFlag::escaped_ids)) != 0) { return Level::escaped_ids; }
-  if (quota) { return Level::quotas; }
-  if (settings.expire_ms || unsets_expire) { return Level::expiry; }
-  if (kafka_configs) { return Level::topic_configs; }
-  if (settings.dedup_ms.kind == Setting::Kind::retained) { return Level::retained_ids; }
-  if (settings.keeps_copied_ids || unsets_copied_ids) { return Level::copied_ids; }
-  if (is_of_pattern()) { return Level::topic_defaults; }
-  if (partitions != 0) { return Level::kafka; }
-  if (settings.compact || unsets_compact) { return Level::compaction; }
-  const auto is_in_form = [](const std::string& place) { return place.starts_with("form:"); };
-  if (senders.flags_on != 0 || senders.flags_off != 0 ||
-      (senders.id_from && std::ranges::any_of(*senders.id_from, is_in_form))) {
-    return Level::webhooks;
+  using Row = values::TopicSetting;
+  Level needed = Level::first;
+  const auto need = [&needed](bool is_used, Level level) { needed = is_used ? std::max(needed, level) : needed; };
+  const SettingSlots all = named();
+  for (const auto& row : values::kTopicSettings) {
+    need((row.type <= Row::choice && all[row.slot] != kKept) || (row.type == Row::lines && senders != SenderChange{}) ||
+             (row.type == Row::flag && ((senders.flags_on | senders.flags_off) & row.slot) != 0) ||
+             (row.type == Row::partitions && partitions != 0) || (row.type == Row::quota && quota) ||
+             (row.type == Row::configs && kafka_configs),
+         Level{row.level});
   }
-  return senders == SenderChange{} ? Level::first : Level::sender_settings;
+  const auto is_in_form = [](const std::string& place) { return place.starts_with("form:"); };
+  need(senders.id_from && std::ranges::any_of(*senders.id_from, is_in_form), Level::webhooks);
+  need(settings.dedup_ms.kind == Setting::Kind::retained, Level::retained_ids);
+  need(is_of_pattern(), Level::topic_defaults);
+  need(action == TopicAction::erase_key, Level::erased_keys);
+  need(action == TopicAction::copy, Level::standby_copies);
+  return needed;
 }
 
 }  // namespace weir::wire

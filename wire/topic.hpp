@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "values/topic_settings.hpp"
 #include "wire/event.hpp"
 #include "wire/kafka.hpp"
 #include "wire/level.hpp"
@@ -28,7 +29,11 @@ struct Setting {
   Kind kind = Kind::unset;
   std::uint64_t value = 0;  ///< not 0 for Kind::value, otherwise 0
   friend bool operator==(const Setting&, const Setting&) = default;
+  [[nodiscard]] static Setting of(std::uint64_t number) { return {number == 0 ? Kind::off : Kind::value, number}; }
 };
+
+/// By values::TopicSetting::slot. A switch that is on has the value 1.
+using SettingSlots = std::array<Setting, values::kSlottedSettings.size()>;
 
 struct TopicSettings {
   Setting age_ms;    ///< by log time
@@ -45,12 +50,18 @@ struct TopicSettings {
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
   /// Whether they are the same, if a `dedup_ms` that is unset counts as `retained`. Earlier levels have stored it so.
   [[nodiscard]] bool are_like(TopicSettings other) const;
-  /// The settings that have values, in the order that every format uses.
+  [[nodiscard]] SettingSlots all() const;
+  [[nodiscard]] static TopicSettings of(const SettingSlots& all);
+  /// The first four, which every format has as a Setting.
   [[nodiscard]] std::array<Setting, 4> in_order() const { return {age_ms, bytes, count, dedup_ms}; }
   [[nodiscard]] static TopicSettings from(const std::array<Setting, 4>& settings) {
     return {.age_ms = settings[0], .bytes = settings[1], .count = settings[2], .dedup_ms = settings[3]};
   }
 };
+
+inline constexpr Setting kKept{.kind = Setting::Kind::keep};
+/// With TopicAction::change, these leave all settings as they are.
+inline constexpr TopicSettings kAllKept{.age_ms = kKept, .bytes = kKept, .count = kKept, .dedup_ms = kKept};
 
 /// The lines of a request, or the elements of a JSON array. Numbers are in the log: never re-used.
 enum class LineForm : std::uint8_t {
@@ -125,20 +136,21 @@ struct TopicChange {
   TopicAction action = TopicAction::put;
   TopicSettings settings;
   SenderChange senders = {};
-  bool unsets_compact = false;   ///< with TopicAction::change, an empty `compact` otherwise leaves it as it is
+  bool unsets_compact = false;   ///< like the two below: an empty setting is otherwise not named
   std::uint16_t partitions = 0;  ///< 0 = as many as it has, with any action
   /// From Level::topic_configs on. They replace those of the topic; empty = those stay, with any action.
   std::optional<std::vector<NamedBytes>> kafka_configs = {};
-  /// With any action, an empty `keeps_copied_ids` otherwise leaves it as it is: programs that do not know the setting
-  /// must not reset it.
   bool unsets_copied_ids = false;
-  bool unsets_expire = false;  ///< the same for `expire_ms`
+  bool unsets_expire = false;
   /// Only for a pattern. It replaces the one that it has; empty = that stays, unless the defaults are removed.
   std::optional<Quota> quota = {};
   Hash128 key = {};  ///< of TopicAction::erase_key: key_hash()
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }
+  /// The settings that it names; the others are kKept.
+  [[nodiscard]] SettingSlots named() const;
+  void name(const SettingSlots& all);
   /// What has these settings before has those afterwards.
   [[nodiscard]] TopicSettings applied_to(const TopicSettings& before) const;
   /// The level from which on all members understand the change.

@@ -232,6 +232,40 @@ TEST(TopicSettings, ShownSettingsAreSettingsThatArePut) {
   EXPECT_EQ(again->senders.keep, senders.keep);
 }
 
+/// A value of the row's type as JSON, which is not the default.
+std::string sample_of(const values::TopicSetting& row) {
+  using enum values::TopicSetting::Type;
+  if (row.type == age || row.type == window) { return R"("2h")"; }
+  if (row.type == size || row.type == count || row.type == partitions) { return "100"; }
+  if (row.type == boolean) { return "true"; }
+  if (row.type == places) { return R"(["json:/id"])"; }
+  if (row.type == headers) { return R"(["x-a"])"; }
+  if (row.type == quota) { return R"({"topics":3})"; }
+  if (row.type == configs) { return R"({"min.compaction.lag.ms":"60000"})"; }
+  return row.on == "200" ? "200" : '"' + std::string(row.on) + '"';
+}
+
+TEST(HttpTopics, EachSettingIsShownInheritedAndResetAsItsRowSays) {
+  using Row = values::TopicSetting;
+  const TestBroker broker;
+  for (const Row& row : values::kTopicSettings) {
+    SCOPED_TRACE(row.name);
+    const std::string name(row.name.substr(row.name.find('.') + 1));
+    const std::string shown = '"' + name + "\":" + sample_of(row);
+    const std::string body = row.name.contains('.') ? R"({"retention":{)" + shown + "}}" : '{' + shown + '}';
+    const std::string own = "/v1/topics/own/" + name + (row.scope == Row::pattern ? "/*" : "");
+    ASSERT_EQ(ask(broker, "PUT " + own, kJson, body).status, 201U);
+    const Reply of_pattern = ask(broker, "PUT /v1/topics/" + name + "/*", kJson, body);
+    EXPECT_EQ(of_pattern.status, row.scope == Row::topic ? 400U : 201U);
+    EXPECT_EQ(ask(broker, "PUT /v1/topics/" + name + "/a").body.contains(shown), row.scope == Row::inherited);
+    // This broker's port does not follow Kafka's configs, and they join a change only after it is parsed.
+    if (row.type == Row::configs) { continue; }
+    EXPECT_THAT(ask(broker, "PATCH " + own, kJson, "{}").body, HasSubstr(shown));
+    EXPECT_EQ(ask(broker, "PUT " + own, kJson, "{}").body.contains(shown), row.on_put == Row::stays);
+    EXPECT_EQ(parse_settings(body, wire::kKept)->level(), wire::Level{row.level});
+  }
+}
+
 TEST(TopicSettings, WhatSendersNeedIsCheckedLikeInAUrl) {
   const auto refusal = [](const std::string& body) {
     const auto parsed = parse_settings(body, {});

@@ -97,7 +97,7 @@ std::expected<StoredHeaders, std::string> parse_raw_headers(std::string_view val
 }
 
 std::expected<std::string, std::string> parse_created(std::string_view value) {
-  const std::string text = json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value);
+  const std::string text = json_as_text(value);
   if (const auto ms = timestamp_in(text)) { return *ms == kNoTimestamp ? std::string() : std::to_string(*ms); }
   if (const auto ms = values::parse_time(text)) { return std::to_string(*ms); }
   return std::unexpected("'created' must be a time such as 2026-11-20T08:00:00Z, or milliseconds since 1970, not " +

@@ -138,12 +138,12 @@ std::string field_of_form(std::string_view form, std::string_view name) {
 
 /// `flags`, except those of which the query speaks.
 std::expected<std::uint8_t, std::string> flags_with(const Query& query, unsigned flags) {
-  for (const FlagSpelling& spelling : kFlagSpellings) {
-    const auto text = query.get(spelling.name);
+  for (const values::TopicSetting& spelling : values::kTopicSettings) {
+    const auto text = spelling.type != values::TopicSetting::flag ? std::nullopt : query.get(spelling.name);
     if (!text) { continue; }
     auto is_on = parse_flag(spelling, *text);
     if (!is_on) { return std::unexpected(std::move(is_on.error())); }
-    const unsigned bit = std::to_underlying(spelling.flag);
+    const unsigned bit = spelling.slot;
     flags = *is_on ? flags | bit : flags & ~bit;
   }
   return static_cast<std::uint8_t>(flags);
@@ -169,7 +169,7 @@ std::expected<SenderOptions, std::string> with_settings(SenderOptions options, c
 
 }  // namespace
 
-std::expected<bool, std::string> parse_flag(const FlagSpelling& spelling, std::string_view text) {
+std::expected<bool, std::string> parse_flag(const values::TopicSetting& spelling, std::string_view text) {
   const std::string word = values::word(text);
   if (word == spelling.on || word == spelling.off) { return word == spelling.on; }
   return std::unexpected(std::string(spelling.name) + " can only be " + std::string(spelling.on) + " or " +

@@ -2,7 +2,6 @@
 // URL or among the settings of the topic (docs/api/senders.md). Pure: no thread rule.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -12,6 +11,7 @@
 
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
+#include "values/topic_settings.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker::http {
@@ -24,22 +24,8 @@ struct IdPlace {
   std::string text;                ///< as the client wrote it
 };
 
-/// How a wire::SenderFlag is spelt, as a parameter and as a setting.
-struct FlagSpelling {
-  wire::SenderFlag flag;
-  std::string_view name;
-  std::string_view on;
-  std::string_view off;
-};
-inline constexpr auto kFlagSpellings = std::to_array<FlagSpelling>({
-    {wire::SenderFlag::reuse_is_duplicate, "id_reuse", "duplicate", "refuse"},
-    {wire::SenderFlag::status_200, "status", "200", "exact"},
-    {wire::SenderFlag::verbatim_body, "body", "verbatim", "guess"},
-    {wire::SenderFlag::ignore_query, "query", "ignore", "check"},
-    {wire::SenderFlag::escaped_ids, "id_join", "escaped", "plain"},
-});
 /// Whether `text` turns the flag on. The error is the detail of a 400 response.
-[[nodiscard]] std::expected<bool, std::string> parse_flag(const FlagSpelling& spelling, std::string_view text);
+[[nodiscard]] std::expected<bool, std::string> parse_flag(const values::TopicSetting& spelling, std::string_view text);
 
 struct SenderOptions {
   bool lines_are_data = false;    ///< each line, or each element of an array, is a payload

@@ -43,7 +43,7 @@ Taken take_allow(std::vector<wire::Grant>& grants, std::string_view value) {
 }
 
 Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t now_ms) {
-  const std::string text = json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value);
+  const std::string text = json_as_text(value);
   if (const auto time = values::parse_time(text)) {
     expires_ms = *time;
   } else if (const auto span = values::parse_age(text)) {
@@ -55,8 +55,7 @@ Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t 
 }
 
 Taken take_rate(wire::PublishRate& rate, const JsonMember& member) {
-  const std::string text =
-      json_kind(member.value) == JsonKind::string ? json_unquoted(member.value) : std::string(member.value);
+  const std::string text = json_as_text(member.value);
   const bool counts_events = member.name == "rate";
   const auto per_s = counts_events ? values::parse_event_rate(text) : values::parse_byte_rate(text);
   if (!per_s) { return refuse_token("'" + std::string(member.name) + "' must be " + per_s.error()); }

@@ -67,7 +67,7 @@ std::expected<std::optional<KafkaConfigs>, Failure> parse_kafka_configs(std::str
   }
   std::vector<wire::NamedBytes> texts;
   for (const auto& [name, value] : json_members(setting->value)) {
-    texts.push_back({name, json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value)});
+    texts.push_back({name, json_as_text(value)});
     if (auto checked = check_config_text(texts.back()); !checked) {
       return std::unexpected(bad_request(std::move(checked.error())));
     }

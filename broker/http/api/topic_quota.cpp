@@ -16,17 +16,13 @@ namespace {
 /// A pebibyte: with a bucket, topics can hold more than any disk.
 constexpr std::uint64_t kQuotaBytesMax = std::uint64_t{1} << 50U;
 
-std::string quota_text(std::string_view value) {
-  return json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value);
-}
-
 bool is_unlimited(std::string_view value) {
-  return json_kind(value) == JsonKind::null || values::is_off(quota_text(value));
+  return json_kind(value) == JsonKind::null || values::is_off(json_as_text(value));
 }
 
 std::expected<std::uint64_t, std::string> parse_quota_number(const JsonMember& member) {
   if (is_unlimited(member.value)) { return std::uint64_t{0}; }
-  const std::string text = quota_text(member.value);
+  const std::string text = json_as_text(member.value);
   if (member.name == "bytes") { return values::parse_size(text, kQuotaBytesMax); }
   return values::parse_count(text, 1, member.name == "tenant" ? kTopicLevelsMax : kNumberEnd - 1);
 }

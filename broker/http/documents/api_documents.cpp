@@ -96,9 +96,7 @@ std::string_view member_of(std::string_view object, std::string_view name) {
 void add_listed(std::vector<std::string>& names, std::string_view described, std::string_view list) {
   const std::string_view listed = member_of(described, list);
   if (json_kind(listed) != JsonKind::array) { return; }
-  for (const std::string_view name : json_elements(listed)) {
-    names.push_back(json_kind(name) == JsonKind::string ? json_unquoted(name) : std::string(name));
-  }
+  for (const std::string_view name : json_elements(listed)) { names.push_back(json_as_text(name)); }
 }
 
 std::string parameters_json(const Route& rule) {

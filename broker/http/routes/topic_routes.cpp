@@ -28,8 +28,6 @@ namespace weir::broker::http {
 
 namespace {
 
-using Kind = wire::Setting::Kind;
-
 namespace asio = boost::asio;
 
 /// The highest `limit` of one answer.
@@ -294,13 +292,9 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   co_return response;
 }
 
-constexpr wire::Setting kKeep{.kind = Kind::keep, .value = 0};
-
 /// A PUT without a body names no settings: it creates a missing topic, and leaves an existing one as it is.
 Answer make_sure_of(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  const wire::TopicChange nothing{.topic = topic,
-                                  .action = wire::TopicAction::change,
-                                  .settings = {.age_ms = kKeep, .bytes = kKeep, .count = kKeep, .dedup_ms = kKeep}};
+  const wire::TopicChange nothing{.topic = topic, .action = wire::TopicAction::change, .settings = wire::kAllKept};
   const wire::TopicChange creation{.topic = topic, .action = wire::TopicAction::create, .settings = {}};
   Response response = co_await change(connection, request, nothing);
   if (response.status != 404) { co_return response; }
@@ -369,14 +363,8 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
 }
 
 Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  auto settings = parse_settings(request->body, {});
+  const auto settings = parse_settings(request->body, {});
   if (!settings) { co_return to_response(settings.error()); }
-  // What a PUT does not name becomes the default, too. So null says nothing that members of an older release must know.
-  if (settings->senders.lines == wire::LineForm::events) { settings->senders.lines.reset(); }
-  settings->senders.flags_off = 0;
-  for (auto* const texts : {&settings->senders.id_from, &settings->senders.keep}) {
-    if (*texts && (*texts)->empty()) { texts->reset(); }
-  }
   const auto none_match = request->field("if-none-match");
   if (none_match && *none_match != "*") { co_return to_response(bad_request("the only supported If-None-Match is *")); }
   const bool is_blank = request->body.find_first_not_of(" \t\r\n") == std::string::npos;
@@ -387,7 +375,7 @@ Answer topic_put_route(std::shared_ptr<Connection> connection, SharedRequest req
 }
 
 Answer topic_change_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  const auto settings = parse_settings(request->body, kKeep);
+  const auto settings = parse_settings(request->body, wire::kKept);
   if (!settings) { co_return to_response(settings.error()); }
   wire::TopicChange asked = change_of(*settings, std::move(topic), wire::TopicAction::change);
   co_return co_await change(connection, std::move(request), std::move(asked));

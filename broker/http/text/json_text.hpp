@@ -33,6 +33,10 @@ inline constexpr std::size_t kJsonListedMax = 65'537;
 [[nodiscard]] std::vector<std::string_view> json_elements(std::string_view array);
 /// The text of a checked string. Requires json_kind(string) == string.
 [[nodiscard]] std::string json_unquoted(std::string_view string);
+/// A string without its quotes, or any other value as it stands.
+[[nodiscard]] inline std::string json_as_text(std::string_view value) {
+  return json_kind(value) == JsonKind::string ? json_unquoted(value) : std::string(value);
+}
 /// An unsigned whole number below 2^53, written without sign, fraction or exponent; else nullopt.
 [[nodiscard]] std::optional<std::uint64_t> json_unsigned(std::string_view value);
 

@@ -14,8 +14,6 @@ namespace {
 using wire::Setting;
 using Texts = std::map<std::string, std::string, std::less<>>;
 
-constexpr Setting kKeptSetting{.kind = Setting::Kind::keep};
-
 struct Policy {
   bool compacts = false;
   bool deletes = false;
@@ -163,9 +161,9 @@ struct Policy {
   wire::TopicChange change{.topic = topic,
                            .action = wire::TopicAction::change,
                            .settings = {limit_setting(configs, kRetentionMsConfig),
-                                        limit_setting(configs, kRetentionBytesConfig), kKeptSetting, kKeptSetting}};
+                                        limit_setting(configs, kRetentionBytesConfig), wire::kKept, wire::kKept}};
   // Kafka deletes nothing of a topic that is only compacted, whatever its limits say.
-  if (!policy.deletes) { change.settings = {kOff, kOff, kOff, kKeptSetting}; }
+  if (!policy.deletes) { change.settings = {kOff, kOff, kOff, wire::kKept}; }
   if (set != configs.end()) { change.settings.compact = policy.compacts; }
   change.unsets_compact = set == configs.end();
   return change;
@@ -216,10 +214,8 @@ ConfigValue as_reported(ConfigValue config, const HttpLimits& limits) {
 }
 
 wire::TopicChange ConfigChange::joined() const {
-  wire::TopicChange change =
-      settings.value_or(wire::TopicChange{.topic = notes.name,
-                                          .action = wire::TopicAction::change,
-                                          .settings = {kKeptSetting, kKeptSetting, kKeptSetting, kKeptSetting}});
+  wire::TopicChange change = settings.value_or(
+      wire::TopicChange{.topic = notes.name, .action = wire::TopicAction::change, .settings = wire::kAllKept});
   change.kafka_configs = notes.configs;
   return change;
 }

@@ -123,10 +123,9 @@ asio::awaitable<Refusal> add_partitions(Call call, CreatePartitionsRequest::Topi
     co_return too_many_partitions(least);
   }
   if (only_validates) { co_return Refusal(); }
-  constexpr wire::Setting kKeep{.kind = wire::Setting::Kind::keep};
   WriteRequest change(wire::TopicChange{.topic = topic->name,
                                         .action = wire::TopicAction::change,
-                                        .settings = {kKeep, kKeep, kKeep, kKeep},
+                                        .settings = wire::kAllKept,
                                         .partitions = static_cast<std::uint16_t>(asked.count)});
   Refusal refusal = co_await make_change(call, std::move(change));
   if (refusal.error == Error::topic_already_exists) { refusal.error = Error::invalid_partitions; }

@@ -1,7 +1,6 @@
 #include "clients/cli/mirror/mirror_settings.hpp"
 
 #include <algorithm>
-#include <array>
 #include <boost/json/serialize.hpp>
 #include <functional>
 #include <optional>
@@ -14,15 +13,13 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
+#include "values/topic_settings.hpp"
 
 namespace weir::cli {
 namespace {
 
 /// About 1 MiB of a list.
 constexpr std::string_view kTopicsPerPage = "4000";
-/// Only so many topics can have these, and topics that the source has removed may take their room at the target.
-constexpr std::array kBoundedSettings{"lines",  "id_from", "id_join", "keep",         "id_reuse",
-                                      "status", "body",    "query",   "kafka_configs"};
 
 using SettingsByName = std::map<std::string, boost::json::object>;
 /// Gets the name of a topic or a pattern, and its settings.
@@ -128,11 +125,13 @@ client::Result<client::HttpResponse> put_copy(client::Client& target, std::strin
 }
 
 client::Result<void> put_settings(client::Client& target, std::string_view name, boost::json::object settings) {
-  // Unless the source sets them: a PUT leaves them as they are if they are omitted.
-  settings.emplace("copied_ids", nullptr);
-  settings.emplace("kafka_configs", nullptr);
-  settings.emplace("expire", nullptr);
-  if (client::is_pattern(name)) { settings.emplace("quota", nullptr); }
+  using Row = values::TopicSetting;
+  // A PUT would leave these as they are if the source does not set them. Nothing resets the partitions.
+  const Row::Scope other = client::is_pattern(name) ? Row::topic : Row::pattern;
+  for (const Row& row : values::kTopicSettings) {
+    const bool stays = row.on_put == Row::stays && row.type != Row::partitions;
+    if (stays && row.scope != other) { settings.emplace(std::string(row.name), nullptr); }
+  }
   const auto put = [&] { return put_copy(target, name, settings); };
   auto response = put();
   if (!response && response.error().is_forbidden() && settings.erase("quota") > 0) {
@@ -154,7 +153,10 @@ client::Result<void> put_settings(client::Client& target, std::string_view name,
   }
   if (!response && has_problem(response.error(), "quota") && !response.error().problem->retry_after) {
     say("target: some settings of " + escape(name) + " were not copied: " + escape(response.error().text));
-    for (const char* const bounded : kBoundedSettings) { settings.erase(bounded); }
+    // Topics that the source has removed may take their room at the target.
+    for (const Row& row : values::kTopicSettings) {
+      if (row.type >= Row::lines) { settings.erase(std::string(row.name)); }
+    }
     response = put();
   }
   if (response) { return {}; }

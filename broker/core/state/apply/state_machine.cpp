@@ -192,18 +192,13 @@ std::optional<wire::Refused> StateMachine::refuse_senders(const wire::TopicChang
   }
   if (asked.action == wire::TopicAction::create && exists &&
       tables_.senders.after(asked) != tables_.senders.of(asked.topic)) {
-    return wire::Refused{.kind = wire::RefusalKind::conflict,
-                         .event = 0,
-                         .offset = {},
-                         .detail = "topic '" + asked.topic + "' exists with other settings"};
+    return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
   if (tables_.senders.has_room(asked)) { return std::nullopt; }
-  return wire::Refused{.kind = wire::RefusalKind::quota,
-                       .event = 0,
-                       .offset = {},
-                       .detail = std::to_string(kSenderTopicsMax) +
-                                 " topics have settings for senders (such as id_from), and no more can; nothing "
-                                 "was changed: set those to null that nobody needs, or set them for a pattern"};
+  return wire::refusal(wire::RefusalKind::quota,
+                       std::to_string(kSenderTopicsMax) +
+                           " topics have settings for senders (such as id_from), and no more can; nothing "
+                           "was changed: set those to null that nobody needs, or set them for a pattern");
 }
 
 void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed) {

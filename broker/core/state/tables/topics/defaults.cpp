@@ -22,15 +22,14 @@ namespace {
 }
 
 [[nodiscard]] wire::TopicSettings filled(const wire::TopicSettings& own, const wire::TopicSettings& defaults) {
-  auto all = own.in_order();
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].kind == wire::Setting::Kind::unset) { all[i] = defaults.in_order()[i]; }
+  wire::SettingSlots all = own.all();
+  const wire::SettingSlots given = defaults.all();
+  for (const auto& row : values::kSlottedSettings) {
+    if (row.scope == values::TopicSetting::inherited && all[row.slot] == wire::Setting{}) {
+      all[row.slot] = given[row.slot];
+    }
   }
-  wire::TopicSettings settings = wire::TopicSettings::from(all);
-  settings.compact = own.compact ? own.compact : defaults.compact;
-  settings.keeps_copied_ids = own.keeps_copied_ids ? own.keeps_copied_ids : defaults.keeps_copied_ids;
-  settings.expire_ms = own.expire_ms ? own.expire_ms : defaults.expire_ms;
-  return settings;
+  return wire::TopicSettings::of(all);
 }
 
 /// A bit in the saved size of a pattern.

@@ -1,6 +1,6 @@
 #include "broker/core/state/tables/topics/settings_saving.hpp"
 
-#include <array>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -12,10 +12,11 @@ constexpr unsigned kSenderFlagsShift = 4;
 /// The fifth flag has a bit below them. It is never set below its level.
 constexpr unsigned kEscapedIdsBit = 8;
 constexpr unsigned kEscapedIds = std::to_underlying(wire::SenderFlag::escaped_ids);
-/// `keeps_copied_ids` shares one with `compact`. It is never set below its level, so older versions are unchanged.
-constexpr unsigned kCopiedIdsShift = 2;
-/// So does this bit: `expire_ms` follows.
+/// Shares a byte with switch_bits(): `expire_ms` follows.
 constexpr unsigned kExpireFollows = 16;
+/// The slots before this one are saved whole, and the next two as switches.
+constexpr std::size_t kFirstSwitch = 4;
+static_assert(wire::SettingSlots{}.size() == 7, "a new setting needs a place in the saved defaults, and in the digest");
 
 }  // namespace
 
@@ -27,14 +28,18 @@ std::optional<bool> compact_of(unsigned number) {
   return number == 0 ? std::nullopt : std::optional(number == 2);
 }
 
+unsigned switch_bits(const wire::TopicSettings& settings) {
+  const auto number = [](wire::Setting slot) { return std::to_underlying(slot.kind) - 1U; };
+  const wire::SettingSlots all = settings.all();
+  return number(all[kFirstSwitch]) | (number(all[kFirstSwitch + 1]) << 2U);
+}
+
 void save_settings(ImageWriter& image, const wire::TopicSettings& settings) {
   for (const wire::Setting& setting : settings.in_order()) {
     image.number(std::to_underlying(setting.kind));
     image.number(setting.value);
   }
-  image.number(static_cast<std::uint8_t>(compact_number(settings.compact) |
-                                         (unsigned{compact_number(settings.keeps_copied_ids)} << kCopiedIdsShift) |
-                                         (settings.expire_ms ? kExpireFollows : 0)));
+  image.number(static_cast<std::uint8_t>(switch_bits(settings) | (settings.expire_ms ? kExpireFollows : 0)));
   if (settings.expire_ms) { image.number(*settings.expire_ms); }
 }
 
@@ -49,19 +54,21 @@ void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
 }
 
 std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
-  std::array<wire::Setting, 4> all;
-  for (wire::Setting& setting : all) {
+  wire::SettingSlots all;
+  for (wire::Setting& setting : std::span(all).first<kFirstSwitch>()) {
     setting = {.kind = wire::Setting::Kind{image.u8()}, .value = image.u64()};
     if (setting.kind < wire::Setting::Kind::unset || setting.kind > wire::Setting::Kind::retained) {
       return std::nullopt;
     }
   }
-  wire::TopicSettings settings = wire::TopicSettings::from(all);
-  const unsigned switches = image.u8();
-  settings.compact = compact_of(switches % (1U << kCopiedIdsShift));
-  settings.keeps_copied_ids = compact_of((switches & ~kExpireFollows) >> kCopiedIdsShift);
-  if ((switches & kExpireFollows) != 0) { settings.expire_ms = image.u64(); }
-  return settings;
+  const unsigned bits = image.u8();
+  for (unsigned i = 0; i < 2; ++i) {
+    if (const auto is_on = compact_of((bits >> (2 * i)) % 4)) {
+      all[kFirstSwitch + i] = wire::Setting::of(*is_on ? 1 : 0);
+    }
+  }
+  if ((bits & kExpireFollows) != 0) { all.back() = wire::Setting::of(image.u64()); }
+  return wire::TopicSettings::of(all);
 }
 
 std::optional<wire::SenderSettings> restore_sender_settings(ImageReader& image) {

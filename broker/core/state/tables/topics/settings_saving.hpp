@@ -12,6 +12,8 @@ namespace weir::broker {
 /// For `compact`, and settings like it: 0 not set, 1 off, 2 on.
 [[nodiscard]] std::uint8_t compact_number(std::optional<bool> compact);
 [[nodiscard]] std::optional<bool> compact_of(unsigned number);
+/// The compact_number() of each such setting, in two bits.
+[[nodiscard]] unsigned switch_bits(const wire::TopicSettings& settings);
 
 void save_settings(ImageWriter& image, const wire::TopicSettings& settings);
 void save_settings(ImageWriter& image, const wire::SenderSettings& settings);

@@ -12,6 +12,9 @@ constexpr unsigned kHasClaimsBefore = 16;
 constexpr unsigned kIsRemoved = 32;
 constexpr unsigned kIsForever = 64;
 constexpr unsigned kHasIdsFrom = 128;
+/// Bits of Topic::inherited.
+constexpr unsigned kCopiedIdsAreInherited = 32;
+constexpr unsigned kExpireIsInherited = 64;
 /// In place of a setting's value.
 constexpr std::uint64_t kSavedAsRetained = UINT64_MAX;
 

@@ -17,8 +17,6 @@
 
 namespace weir::broker {
 
-inline constexpr unsigned kCopiedIdsAreInherited = 32;
-inline constexpr unsigned kExpireIsInherited = 64;
 /// How long Kafka's consumers keep an expired name from being forgotten. Kafka keeps unused offsets as long.
 inline constexpr std::uint64_t kUsedNameKeptMs = std::uint64_t{7} * 24 * 60 * 60 * 1000;
 
@@ -32,9 +30,7 @@ struct Topic {
   Position removed_to = {};
   wire::TopicSettings settings = {};  ///< in force: its own, and those from defaults
   bool removed = false;
-  /// Which of the settings are not its own: a bit for each of in_order(), then one for `compact`, and
-  /// the two named above.
-  std::uint8_t inherited = 0;
+  std::uint8_t inherited = 0;      ///< a bit for each of settings.all() that is not its own
   bool has_holes = false;          ///< it is or was compacted, so offsets may be missing
   std::uint16_t partitions = 1;    ///< a later partition is a Topic of its own from its first event on, and says 1
   raft::Index claims_before = {};  ///< ids that were claimed by entries before this one went with the topic

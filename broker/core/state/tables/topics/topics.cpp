@@ -16,16 +16,10 @@ namespace {
 
 using SettingKind = wire::Setting::Kind;
 
-constexpr unsigned kCompactIsInherited = 16;
-
 /// For Topic::inherited.
-[[nodiscard]] std::uint8_t inherited_of(const wire::TopicSettings& own, const wire::TopicSettings& in_force) {
-  unsigned bits = own.compact == in_force.compact ? 0 : kCompactIsInherited;
-  bits |= own.keeps_copied_ids == in_force.keeps_copied_ids ? 0 : kCopiedIdsAreInherited;
-  bits |= own.expire_ms == in_force.expire_ms ? 0 : kExpireIsInherited;
-  for (std::size_t i = 0; i < own.in_order().size(); ++i) {
-    bits |= own.in_order()[i] == in_force.in_order()[i] ? 0 : 1U << i;
-  }
+[[nodiscard]] std::uint8_t inherited_of(const wire::SettingSlots& own, const wire::SettingSlots& in_force) {
+  unsigned bits = 0;
+  for (std::size_t slot = 0; slot < own.size(); ++slot) { bits |= own[slot] == in_force[slot] ? 0 : 1U << slot; }
   return static_cast<std::uint8_t>(bits);
 }
 
@@ -35,22 +29,14 @@ constexpr unsigned kCompactIsInherited = 16;
   return correction - std::clamp(correction, -gone, gone);
 }
 
-[[nodiscard]] wire::Refused refused_change(wire::RefusalKind kind, std::string detail) {
-  return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
-}
-
 }  // namespace
 
 wire::TopicSettings Topic::own_settings() const {
-  auto all = settings.in_order();
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if ((inherited & (1U << i)) != 0) { all[i] = {}; }
+  wire::SettingSlots all = settings.all();
+  for (std::size_t slot = 0; slot < all.size(); ++slot) {
+    if ((inherited & (1U << slot)) != 0) { all[slot] = {}; }
   }
-  wire::TopicSettings own = wire::TopicSettings::from(all);
-  if ((inherited & kCompactIsInherited) == 0) { own.compact = settings.compact; }
-  if ((inherited & kCopiedIdsAreInherited) == 0) { own.keeps_copied_ids = settings.keeps_copied_ids; }
-  if ((inherited & kExpireIsInherited) == 0) { own.expire_ms = settings.expire_ms; }
-  return own;
+  return wire::TopicSettings::of(all);
 }
 
 std::optional<TopicId> Topics::find(std::string_view name) const {
@@ -199,7 +185,7 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   }
   const auto known = find_live(asked.topic);
   if (!known && (asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change)) {
-    return refused_change(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found");
+    return wire::refusal(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found");
   }
   if (asked.action == wire::TopicAction::remove) {
     for (const TopicId each : later_partitions(asked.topic)) {
@@ -219,7 +205,7 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   }
   if (asked.action == wire::TopicAction::create &&
       (!before.are_like(after) || asked.partitions > rows_[*known].partitions)) {
-    return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
+    return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
   }
   return set(*known, after, asked.partitions, wire::TopicWhat::changed, when);
 }
@@ -227,15 +213,15 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
 std::optional<wire::Refused> Topics::check_partitions(const wire::TopicChange& asked) const {
   if (asked.partitions == 0) { return std::nullopt; }
   if (asked.is_of_pattern()) {
-    return refused_change(wire::RefusalKind::malformed, "partitions are set for each topic, not for a pattern");
+    return wire::refusal(wire::RefusalKind::malformed, "partitions are set for each topic, not for a pattern");
   }
   if (asked.partitions > 1 && asked.topic.size() + values::kPartitionSuffixBytesMax > kTopicBytesMax) {
-    return refused_change(wire::RefusalKind::malformed, "the name of a topic with partitions has at most 251 bytes");
+    return wire::refusal(wire::RefusalKind::malformed, "the name of a topic with partitions has at most 251 bytes");
   }
   const std::uint32_t count = partition_count(asked.topic);
   if (asked.partitions >= count) { return std::nullopt; }
-  return refused_change(wire::RefusalKind::conflict, "topic '" + asked.topic + "' has " + std::to_string(count) +
-                                                         " partitions, and their number never falls");
+  return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' has " + std::to_string(count) +
+                                                        " partitions, and their number never falls");
 }
 
 void Topics::set_partitions(TopicId topic, std::uint16_t partitions) {
@@ -345,7 +331,7 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
     amended.dates.compacted_after = std::max(amended.dates.compacted_after, when.packed_to);
   }
   amended.settings = settings;
-  amended.inherited = inherited_of(own, settings);
+  amended.inherited = inherited_of(own.all(), settings.all());
   amended.has_holes = amended.has_holes || settings.compact == true;
   if (amended.outlived != 0 && !ids_outlive_events(amended)) { amended.outlived = 0; }
   if (amended.removed || presence != Presence::live) { amended.used_ms = 0; }
@@ -384,9 +370,7 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   counts_.internal += !topic.removed && is_internal(topic.name) ? more : 0;
   has_holes_ = has_holes_ || topic.has_holes;
   std::array<std::uint64_t, 9> numbers{(topic.removed ? 1U : 0U) | (unsigned{topic.inherited} << 1U) |
-                                       (unsigned{compact_number(topic.settings.compact)} << 8U) |
-                                       (unsigned{compact_number(topic.settings.keeps_copied_ids)} << 10U) |
-                                       ((topic.partitions - 1U) << 16U)};
+                                       (switch_bits(topic.settings) << 8U) | ((topic.partitions - 1U) << 16U)};
   std::size_t next = 1;
   for (const auto& setting : topic.settings.in_order()) {
     numbers[next++] = static_cast<std::uint64_t>(setting.kind);
