@@ -11,6 +11,7 @@ import {newerClaims, olderMembers, reasonOfError} from "./older_brokers.js";
 import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchKey, batchWrite, cancelWrite, topicWrite} from "./publishing.js";
+import {removeEvents} from "./removal.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
 import {Table} from "./table.js";
@@ -130,6 +131,11 @@ class Client {
   async deleteKey(topic, key) {
     const options = checkCall("deleteKey", arguments);
     return this.#publish(topic, {...options, data: null, key: keyText(key) || undefined, tombstone: true});
+  }
+
+  /** @param {string} topic */
+  async removeEvents(topic) {
+    return removeEvents(this.#requests, topic, checkCall("removeEvents", arguments));
   }
 
   ready() {

@@ -56,7 +56,11 @@ export class Feed {
   }
 
   begin() {
-    const choices = ["from", "until", "key", "data"].map((name) => [name, this.#query.get(name) ?? undefined]);
+    // A single value is a string, as older brokers need it for `key`.
+    const choices = ["from", "until", "key", "header", "data"].map((name) => {
+      const values = this.#query.getAll(name);
+      return [name, values.length > 1 ? values : values[0]];
+    });
     const partition = this.#query.has("partition") ? Number(this.#query.get("partition")) : undefined;
     const topic = this.#query.getAll("topic");
     this.#channel.send({op: "sub", topic, partition, ...Object.fromEntries(choices), credit: this.#credit});

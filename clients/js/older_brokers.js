@@ -14,10 +14,13 @@ const kOlderWording = [
   ["unknown-member", /^(?:the body has an )?unknown member '([^']*)'/],
   ["unknown-member", /^the body has a member '?([^']*)'? that has no place/],
   ["unknown-member", /'([^']*)' is not a member of an event/],
+  // Of several keys.
+  ["unknown-parameter", /^parameter '(key)' occurs twice/],
+  ["unknown-member", /^'(key)' must be a string$/],
 ];
 // The parameters and members that came with later releases, and that the client cannot do without.
 const kNewerNames = new Set(["order", "lanes", "delay", "deliver_at", "tombstone", "max_deliveries", "dead_letter",
-  "offset", "topic", "last", "ttl", "replace"]);
+  "offset", "topic", "last", "ttl", "replace", "key", "header"]);
 // After a broker has refused the newer form of a request, the client asks again this much later.
 const kAskAgainMs = 60_000;
 // How long to ask where a gap ends, before the gap is reported without that.

@@ -3,6 +3,7 @@
 import {textOf} from "./encoding.js";
 import {badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
+import {filterQuery} from "./filter.js";
 import {olderMembers} from "./older_brokers.js";
 
 const kHeaders = {Accept: "application/json", Prefer: "full-cursors"};
@@ -18,10 +19,11 @@ function noOffset() {
  * @param {import("./weir.js").ReadOptions} options
  * @returns {Promise<import("./weir.js").Page>}
  */
-export async function readPage(requests, topics, {from, order, limit, key, partition, consistency, deadline, signal}) {
+export async function readPage(requests, topics, options) {
+  const {from, order, limit, partition, consistency, deadline, signal} = options;
   // Older brokers refuse the parameter.
-  const query = {topic: [topics].flat(), from, order: order === "asc" ? undefined : order, limit, key, partition,
-    consistency, missing: "empty", data: "base64"};
+  const query = {topic: [topics].flat(), from, order: order === "asc" ? undefined : order, limit,
+    ...filterQuery(options), partition, consistency, missing: "empty", data: "base64"};
   try {
     const wishes = {query, headers: kHeaders, deadline, signal};
     const {response, text, body} = await requests.send("GET", "/v1/events", wishes);

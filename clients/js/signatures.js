@@ -75,7 +75,10 @@ const kTombstone = {
   rawHeaders: kind("an array", Array.isArray),
 };
 const kEvent = {...kTombstone, key: kName, contentType: kText};
-const kRead = {...kCall, from: kName, key: kName, partition: kCount};
+const kRead = {
+  ...kCall, from: kName, partition: kCount, headers: kNamed,
+  key: kind(`${kName.text}, or an array of them`, (value) => [value].flat().every(kName.fits)),
+};
 const kConsistency = kind('"linear"', kText.fits);
 const kGroup = {from: kName, order: kOrder, lanes: upTo(kLanesMax)};
 
@@ -93,7 +96,7 @@ const kConditions = {
   ...guard("expect", "it is an option of publish(), publishAll(), deleteKey() and commit(), and in batch() a member " +
       "beside publish: {expect: {TOPIC: OFFSET}}", "expectedOffset", "expectedVersion", "ifMatch"),
   ...guard("idempotencyKey", "it is an option of batch(); elsewhere, give each event an id"),
-  ...guard("dryRun", "only replay() has it; request() takes {query: {dry_run: true}}"),
+  ...guard("dryRun", "only replay() and removeEvents() have it; request() takes {query: {dry_run: true}}"),
 };
 /** Guards in calls that store events. */
 const kOfEvents = {
@@ -103,6 +106,7 @@ const kOfEvents = {
 const kOfEvent = {...kOfEvents, ...aliases("id", "idempotencyKey")};
 const kOfCommit = misplaced("write batch({publish, commit: {group, cursor, lease}})", "lease", "through");
 const kOfChange = misplaced("only request() has it", "query", "headers");
+const kOfFilter = {...aliases("key", "keys"), ...aliases("headers", "header")};
 
 /**
  * @param {string} title
@@ -174,11 +178,16 @@ export const kCalls = {
   deleteKey: call("deleteKey", {topic: kTopic, key: kName}, {expect: kCount, ...kCall, ...kTombstone}, kOfEvent,
       kMayBeRead),
   cancel: call("cancel", {topic: kTopic, id: kName}, {source: kName, ...kCall}),
+  // Any other option may be meant to spare some events.
+  removeEvents: call("removeEvents", {topic: kTopic},
+      {offset: kCount, key: kName, partition: kCount, dryRun: kBit, ...kCall}, {},
+      {guardOf: () => ({advice: "it selects events by offset or key alone"})}),
 
   getKey: call("getKey", {topic: kTopic, key: kName}, {consistency: kConsistency, ...kCall}),
   read: call("read", {topics: kTopics},
-      {limit: kCount, order: oneOf("asc", "desc"), consistency: kConsistency, ...kRead}),
-  subscribe: call("subscribe", {topics: kTopics}, {until: kName, onNotice: kFunction, reconnectFor: kMs, ...kRead}),
+      {limit: kCount, order: oneOf("asc", "desc"), consistency: kConsistency, ...kRead}, kOfFilter),
+  subscribe: call("subscribe", {topics: kTopics}, {until: kName, onNotice: kFunction, reconnectFor: kMs, ...kRead},
+      kOfFilter),
   table: call("table", {topics: kTopics}, {onChange: kFunction, onLive: kFunction, reconnectFor: kMs, ...kCall}),
 
   request: call("request", {method: kText, path: kText},

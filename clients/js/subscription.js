@@ -3,8 +3,9 @@
 
 import {badArgument, fromProblem, gapError} from "./error.js";
 import {WeirEvent, msOf} from "./events.js";
+import {filterQuery} from "./filter.js";
 import {pauseAfter} from "./members.js";
-import {cursorBehindGap, isFinishedUnsaid, lacksUntilLast, pageOfAnyTopic} from "./older_brokers.js";
+import {cursorBehindGap, isFinishedUnsaid, lacksUntilLast, olderMembers, pageOfAnyTopic} from "./older_brokers.js";
 import {onAbort, pause} from "./span.js";
 
 const kWildcard = /[*+#]/;
@@ -24,6 +25,7 @@ export class Subscription {
   #connection;
   #identity;
   #topics;
+  #filter;
   #options;
   #tell;
   #until;
@@ -73,6 +75,7 @@ export class Subscription {
     this.#connection = connection;
     this.#identity = connection.identity();
     this.#topics = [topics].flat();
+    this.#filter = filterQuery(options);
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
     this.#until = options.until ?? undefined;
@@ -190,6 +193,8 @@ export class Subscription {
       if (!this.#endsAtLast || !lacksUntilLast(error)) throw error;
       // The next connection asks again, as it may follow an upgrade.
       return open(undefined);
+    }).catch((error) => {
+      throw olderMembers(error) ?? error;
     });
     this.#opened = {exchange, stream, at: performance.now()};
     if (signal.aborted) {
@@ -219,8 +224,8 @@ export class Subscription {
    * @param {SubscribeOptions["until"]} until
    */
   #wishes(until) {
-    const [topic, partition, {key}] = [this.#topics, this.#partition, this.#options];
-    const query = {topic, partition, follow: 1, from: this.#from(), until, key, data: "base64"};
+    const [topic, partition] = [this.#topics, this.#partition];
+    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, data: "base64"};
     return {query, identity: this.#identity, signal: this.#stop.signal, ...this.#limit()};
   }
 

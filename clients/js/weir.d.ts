@@ -153,6 +153,14 @@ export interface Weir {
   deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions & Undelayed): Promise<Published>;
   deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions): Promise<Published | Scheduled>;
   /**
+   * Removes the event at an offset, or all events of a key, and returns how many. Await earlier publishes first. It is
+   * safe to retry; the events of a request whose response was lost are not counted. `deadline` holds for each request
+   * of up to 1,000 events. In a compacted topic, the latest event of a key is the error `conflict`.
+   *
+   * @example const count = await weir.removeEvents("chat", {key: "ann"});
+   */
+  removeEvents(topic: string, options: RemoveEventsOptions): Promise<number>;
+  /**
    * Backpressure for a loop that does not await each publish: resolves when less than `queueBytes` are queued. It
    * also lets the event loop send them, however much the loop computes.
    *
@@ -264,6 +272,16 @@ export interface GetKeyOptions extends CallOptions {
 
 export interface DeleteKeyOptions extends PublishOptions, Pick<EventOptions, "id" | "source" | "headers"> {}
 
+/** Set either `offset` or `key`. */
+export interface RemoveEventsOptions extends CallOptions {
+  offset?: number;
+  /** Of the offset. Default: 0. */
+  partition?: number;
+  key?: string | number;
+  /** Only count the events. */
+  dryRun?: boolean;
+}
+
 export interface NewEvent extends EventOptions {
   /** A JSON value, or bytes: an ArrayBuffer or a view of one. */
   data: unknown;
@@ -342,7 +360,7 @@ export interface WeirEvent<T = any> {
   topic: string;
   /** Left out if it is 0. */
   partition?: number;
-  /** Rises within the topic's partition, with holes after compaction and in a read of the state. */
+  /** Rises within the topic's partition, with holes for events that were removed, compacted or filtered out. */
   offset: number;
   position: number;
   /** Everything up to this event: `{from: "after:" + cursor}` resumes after it. Opaque text. */
@@ -378,15 +396,21 @@ export interface WeirEvent<T = any> {
 /** `traceparent` and `tracestate` of W3C Trace Context; empty for an event without a trace. */
 export type Trace = Record<string, string>;
 
-export interface ReadOptions extends GetKeyOptions {
+/** The broker filters. One that is too old for several keys or for headers gives the error `older-members`. */
+export interface FilterOptions {
+  /** Only events with this key, or with one of up to 64. */
+  key?: string | number | readonly (string | number)[];
+  /** Only events that have each of these headers, with its value or one of its values: up to 16 in all. */
+  headers?: Named<string | number | readonly (string | number)[]>;
+}
+
+export interface ReadOptions extends GetKeyOptions, FilterOptions {
   /** An offset, a time, or the `next` of a page. Default: the oldest event, or with `desc` the newest. */
   from?: string | number | Date;
   /** `desc`: the newest event first. Default: `asc`. */
   order?: "asc" | "desc";
   /** Default: 1,000. A page may end before that, as it does at 1 MiB. */
   limit?: number;
-  /** Only events with this key. */
-  key?: string | number;
   /** Only this partition of a single topic. Set it to page from an offset in a topic that has several. */
   partition?: number;
 }
@@ -414,7 +438,7 @@ export interface Subscription<T = any> extends AsyncGenerator<WeirEvent<T>, void
   subscribed(): Promise<void>;
 }
 
-export interface SubscribeOptions extends CallOptions {
+export interface SubscribeOptions extends CallOptions, FilterOptions {
   /** How long to look for a broker at the start. Time offline is not counted. Default: the client's `deadline`. */
   deadline?: number;
   /**
@@ -424,8 +448,6 @@ export interface SubscribeOptions extends CallOptions {
   from?: string | number | Date;
   /** The loop ends behind this offset, cursor or time. `latest`: behind the last event that exists when it begins. */
   until?: string | number | Date;
-  /** Only events with this key. */
-  key?: string | number;
   /** Only this partition of a single topic. Without it, an offset is one of partition 0. */
   partition?: number;
   /** How long to look for a broker after a connection was lost. Time offline is not counted. Default: for ever. */

@@ -21,11 +21,13 @@ from weir.aio_table import Table
 from weir.arguments import checked, raising
 from weir.asynchronous import AsyncTransport
 from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
+from weir.filters import OneOf, filter_query
 from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.pages import Page, PageOrder, PageQuery
 from weir.process import PerProcess
+from weir.removal import Removal
 from weir.renewal import RETRY_S
 from weir.rows import OnChange, OnLive
 from weir.scheduled import cancel_event, cancel_request
@@ -228,6 +230,32 @@ class Client:
         )
 
     @checked
+    async def remove_events(
+        self,
+        topic: str,
+        *,
+        offset: int | None = None,
+        partition: int | None = None,
+        key: Name | None = None,
+        dry_run: bool = False,
+    ) -> int:
+        """Removes the event at an offset, or all events of a key, and returns how many. It is safe to retry; the events
+        of a request whose response was lost are not counted. It does not wait for publishes in flight.
+
+        Example::
+
+            count = await client.remove_events("chat", key="ann")
+
+        Args:
+            partition: Of the offset. Default: 0.
+            dry_run: Only count the events.
+
+        Raises:
+            WeirError: "conflict" for the latest event of a key in a compacted topic.
+        """
+        return await Removal(topic, offset, partition, key, dry_run=dry_run).run(self._session)
+
+    @checked
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
         """Cancels the delayed event with this id, which is then free again. Returns whether it cancelled one: False if
         the id is unknown, or its event was delivered or cancelled before. Publishes in flight go first.
@@ -274,7 +302,8 @@ class Client:
         from_: Start | None = None,
         order: PageOrder = "asc",
         limit: int = 1000,
-        key: Name | None = None,
+        key: OneOf | None = None,
+        headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
         linear: bool = False,
     ) -> Page:
@@ -289,11 +318,13 @@ class Client:
             from_: An offset, a time, or the `next` of a page. Default: the oldest event, or with "desc" the newest.
             order: "desc" for the newest event first.
             limit: A page may end before that, as it does at 1 MiB.
-            key: Only events with this key.
+            key: Only events with this key, or with one of up to 64.
+            headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Set it to page from an offset in a topic that has several.
             linear: The result reflects every write that was acknowledged before the call. Default: this client's.
         """
-        return await PageQuery(topics, from_, order, limit, key, partition, linear=linear).read(self._session)
+        query = PageQuery(topics, from_, order, limit, filter_query(key, headers), partition, linear=linear)
+        return await query.read(self._session)
 
     @checked
     def subscribe(
@@ -301,7 +332,8 @@ class Client:
         *topics: str,
         from_: Start = "latest",
         until: Start | None = None,
-        key: Name | None = None,
+        key: OneOf | None = None,
+        headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
     ) -> "Subscription":
         """Reads topics and patterns, up to `until` if it has one. The loop over a single topic otherwise ends when
@@ -317,10 +349,11 @@ class Client:
                 timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             until: The loop ends after this offset, cursor, datetime or timedelta. "latest": after the last event that
                 exists when it begins. It ends only when the broker has said that all were sent.
-            key: Only events with this key.
+            key: Only events with this key, or with one of up to 64.
+            headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Without it, an offset is one of partition 0.
         """
-        return Subscription(Reader(self._session, topics, from_, key, partition, until))
+        return Subscription(Reader(self._session, topics, from_, filter_query(key, headers), partition, until))
 
     @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
@@ -339,7 +372,7 @@ class Client:
         Callbacks may be async. The table reads no event while one runs.
         An exception in a callback stops the table.
         """
-        return Table(Reader(self._session, topics, "state", None), on_change, on_live)
+        return Table(Reader(self._session, topics, "state"), on_change, on_live)
 
     @checked
     def group(self, name: str) -> "Group":

@@ -19,6 +19,7 @@ WORDING = (
         r"(?:there is no route |this route does not know |DELETE takes no lease=, and needs the owner=)()",
     ),
     ("unknown-parameter", r"unknown parameter '([^']*)"),
+    ("unknown-parameter", r"parameter '(key)' occurs twice"),
     ("unknown-member", r"the body has (?:an unknown member|a member(?= .* that has no place)) '([^']*)"),
     ("unknown-member", r".*'([^']*)' is not a member of an event"),
 )

@@ -11,7 +11,7 @@ from weir.named_group import whole_number
 from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
-from weir.values import Name, Start, name_text, start_text
+from weir.values import Start, start_text
 
 PageOrder = Literal["asc", "desc"]
 HEADERS = {"Accept": "application/json", "Prefer": "full-cursors"}
@@ -48,7 +48,7 @@ class PageQuery:
         start: Start | None,
         order: PageOrder,
         limit: int,
-        key: Name | None,
+        terms: Sequence[tuple[str, str]],
         partition: int | None,
         *,
         linear: bool,
@@ -64,13 +64,13 @@ class PageQuery:
             "from": self._start,
             "order": "desc" if order == "desc" else "",  # older brokers refuse the parameter
             "limit": str(whole_number(limit, "limit", 1)),
-            "key": "" if key is None else name_text(key, "key"),
             "partition": "" if partition is None else str(whole_number(partition, "partition", 0)),
             "consistency": "linear" if linear else "",
             "missing": "empty",
             "data": "base64",
         }
-        text = urlencode({name: value for name, value in query.items() if value}, doseq=True, quote_via=quote)
+        parameters = [(name, value) for name, value in query.items() if value]
+        text = urlencode([*parameters, *terms], doseq=True, quote_via=quote)
         self._request = Request("GET", f"/v1/events?{text}", headers=HEADERS, takes_timeout=linear)
 
     async def read(self, session: Session) -> Page:

@@ -11,13 +11,13 @@ from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed
 from weir.named_group import whole_number
-from weir.older_brokers import is_empty_and_finished, may_lack_option, omits_finished
+from weir.older_brokers import is_empty_and_finished, may_lack_option, older_members, omits_finished
 from weir.process import Owner
 from weir.session import Session
 from weir.stream_end import Until
 from weir.transport import NoAnswer, Request, Response
 from weir.tries import Tries
-from weir.values import Name, Start, name_text, start_text
+from weir.values import Start, start_text
 
 # A broker sends at least an empty line every 15 s. A connection that is silent for longer than two of them is dead.
 SILENCE_S = 40.0
@@ -38,7 +38,7 @@ class Reader:
         session: Session,
         topics: Sequence[str],
         start: Start,
-        key: Name | None,
+        terms: Sequence[tuple[str, str]] = (),
         partition: int | None = None,
         until: Start | None = None,
     ) -> None:
@@ -48,8 +48,7 @@ class Reader:
         self._session = session
         self._owner = Owner("subscription")
         self._query = [("topic", topic) for topic in topics]
-        if key is not None and (text := name_text(key, "key")):
-            self._query.append(("key", text))
+        self._terms = terms  # of the filter
         self._partition = "" if partition is None else str(whole_number(partition, "partition", 0))
         self._start = start_text(start)
         self._until = None if until is None else Until(until)
@@ -132,7 +131,8 @@ class Reader:
     def _request(self, headers: Mapping[str, str], *more: tuple[str, str]) -> Request:
         """Returns the request for a stream of what has not arrived yet."""
         start = f"after:{self._received}" if self._received else self._start
-        query = [*self._query, *self._of_partition(), ("from", start), ("follow", "1"), ("data", "base64")]
+        query = [*self._query, *self._terms, *self._of_partition()]
+        query += [("from", start), ("follow", "1"), ("data", "base64")]
         if self._until:
             query.append(("until", self._until.now()))
         return dataclasses.replace(READ, path=f"{READ.path}?{urlencode([*query, *more])}", headers=headers)
@@ -187,7 +187,10 @@ class Reader:
             await self._session.pause(self._tries.next() + random.uniform(0, SPREAD_S))
             self._tries.server = self._preferred or self._tries.server
             self._preferred = None
-        stream = await self._open_stream(self._tries)
+        try:
+            stream = await self._open_stream(self._tries)
+        except WeirError as error:
+            raise older_members(error) or error
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
         # A cursor does not say that the read began with an offset, and so in one partition.
