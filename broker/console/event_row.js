@@ -1,8 +1,12 @@
 // One event as a row of a table, and all of it in a dialog.
-import {html, showDialog} from "./draw.js";
+import {html, put, say, showDialog} from "./draw.js";
+import {removeEvent} from "./event_removal.js";
 import {indented, memberText, members} from "./json.js";
 import {copyButton} from "./publish.js";
 import {clock, count, inText, offsetOf} from "./text.js";
+import {failure} from "./weir.js";
+
+/** @typedef {import("./weir.js").Weir} Weir */
 
 /** The heads of a row's cells. */
 export const kColumns = ["Time", "Topic", "Offset", "Id", "Key", "Source", "Data"];
@@ -15,8 +19,8 @@ const kRowCharactersMax = 400;
 const shortened = (text) =>
   text.length <= kRowCharactersMax ? text : `${text.slice(0, kRowCharactersMax)}… (${count(text.length)} characters)`;
 
-/** @param {any} event @param {string} line  its text, in which no number is rounded */
-export function eventRow(event, line) {
+/** @param {Weir} weir @param {any} event @param {string} line  its text, in which no number is rounded */
+export function eventRow(weir, event, line) {
   let data = event.data;
   if (typeof data !== "string") data = "data" in event ? memberText(line, "data") : "base64 " + event.data_base64;
   const key = event.key ?? (event.key_base64 ? "base64 " + event.key_base64 : null);
@@ -46,26 +50,44 @@ export function eventRow(event, line) {
   row.addEventListener("click", () => {
     const selection = getSelection();
     const endsSelection = selection?.type === "Range" && selection.containsNode(row, true);
-    if (!endsSelection) showEvent(event, line);
+    if (!endsSelection) showEvent(weir, event, line, row);
   });
   return row;
 }
 
 /**
  * Every member that the broker has sent, under its name in the API. A dialog stays while new events push the row out.
+ * @param {Weir} weir
  * @param {any} event
  * @param {string} line
+ * @param {HTMLTableRowElement} row
  */
-function showEvent(event, line) {
+function showEvent(weir, event, line, row) {
   const fields = members(line).flatMap(({name, text}) => [
     html("dt", {}, name),
     html("dd", {class: "mono data"}, text.startsWith('"') ? JSON.parse(text) : indented(text)),
   ]);
   const close = html("button", {type: "button", autofocus: true, onclick: () => dialog.close()}, "Close");
   const copy = copyButton("Copy as JSON", () => line);
+  const name = `${inText(event.topic)} ${offsetOf(event)}`;
+  const said = html("p", {class: "bad", role: "status"});
+  const remove = async () => {
+    try {
+      if (!(await removeEvent(weir, event))) return;
+      put(row, html("td", {class: "soft", colspan: kColumns.length}, `${name} was removed.`));
+      // A copy has no listener that would show the event again.
+      row.replaceWith(row.cloneNode(true));
+      dialog.close();
+    } catch (error) {
+      say(said, failure("The removal", error));
+    }
+  };
+  const mayRemove = Boolean(weir.rights?.within("topic", event.topic).length);
+  const removal = mayRemove && html("button", {type: "button", class: "plain", onclick: remove}, "Remove…");
   const dialog = showDialog(
-    `${inText(event.topic)} ${offsetOf(event)}`,
-    html("div", {class: "buttons"}, close, copy),
+    name,
+    html("div", {class: "buttons"}, close, copy, removal),
+    said,
     html("dl", {tabindex: 0}, ...fields),
   );
   dialog.classList.add("event");

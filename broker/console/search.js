@@ -5,6 +5,7 @@ import {clock, fromClock, isPattern, list, offsetOf, things} from "./text.js";
 import {Refusal} from "./weir.js";
 
 /** @typedef {{lines: string[], note: string, isFound?: boolean}} Page  newest first; `isFound`: the first is the one */
+/** @typedef {{keys: string[], headers: string[]}} Filter  each header as NAME:VALUE */
 /** @typedef {{topic: string, source: string}} Place  where an id is unique */
 
 const kPageEvents = 50;
@@ -25,16 +26,16 @@ export const isFollowed = (from) => /^(|latest|state|-\d+|(after|group):.*)$/i.t
 export class Search {
   #weir;
   #patterns;
-  #key;
+  #filter;
   /** An offset counts in one partition, so the pages around it do too. */
   #partition = "";
   #stops = 0;
 
-  /** @param {import("./weir.js").Weir} weir @param {string[]} patterns @param {string} key  empty for all */
-  constructor(weir, patterns, key) {
+  /** @param {import("./weir.js").Weir} weir @param {string[]} patterns @param {Filter} filter */
+  constructor(weir, patterns, filter = {keys: [], headers: []}) {
     this.#weir = weir;
     this.#patterns = patterns;
-    this.#key = key;
+    this.#filter = filter;
     /** That of the last request. */
     this.lastPath = "";
   }
@@ -43,11 +44,24 @@ export class Search {
     return this.#patterns.length === 1 && !isPattern(this.#patterns[0]);
   }
 
+  /** Whether the broker can begin a stream with the last few events that pass the filter. */
+  get countsBack() {
+    return this.#filter.keys.length <= 1 && this.#filter.headers.length === 0;
+  }
+
+  /** What events must have, in words. */
+  get #filtered() {
+    const {keys, headers} = this.#filter;
+    return [...(keys.length > 0 ? ["key"] : []), ...(headers.length > 0 ? ["header"] : [])];
+  }
+
   /** @param {{[name: string]: string}} parameters */
   path(parameters) {
     const isOne = this.#patterns.length === 1;
     const topics = isOne ? [] : this.#patterns.map((pattern) => ["topic", pattern]);
-    const query = [...topics, ...Object.entries({...parameters, key: this.#key, partition: this.#partition})]
+    const {keys, headers} = this.#filter;
+    const terms = [...keys.map((key) => ["key", key]), ...headers.map((header) => ["header", header])];
+    const query = [...topics, ...Object.entries({...parameters, partition: this.#partition}), ...terms]
       .filter(([, value]) => value !== "")
       .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     return (this.lastPath = `${isOne ? pathOf(this.#patterns[0]) : "/v1/events"}?${query.join("&")}`);
@@ -87,7 +101,7 @@ export class Search {
       const found = lines.filter((_, at) => events[at].id === id && (!source || events[at].source === source));
       const among = `among the latest ${things(scanned, "event")}`;
       if (found.length > 0) return {lines: found, isFound: true, note: `Found ${among}.`};
-      const filters = list(["id", ...(source ? ["source"] : []), ...(this.#key ? ["key"] : [])]);
+      const filters = list(["id", ...(source ? ["source"] : []), ...this.#filtered]);
       if (isEnd || lines.length === 0) throw new Error(`No stored event has this ${filters}.`);
       const sources = pages === 0 && !source ? [...new Set(events.flatMap((event) => event.source ?? []))] : [];
       const guessed = await this.#lookUp(
@@ -110,13 +124,25 @@ export class Search {
       });
       if (!known) continue;
       if (known.state === "published") {
-        const page = await (this.isOneTopic ? this : new Search(this.#weir, [topic], this.#key)).#event(known);
+        const page = await (this.isOneTopic ? this : new Search(this.#weir, [topic], this.#filter)).#event(known);
         return this.isOneTopic ? page : {...page, lines: page.lines.slice(0, page.isFound ? 1 : 0)};
       }
       const due = known.deliver_at && `belongs to an event that is due at ${clock(known.deliver_at, "s")}`;
       return {lines: [], note: `This id ${due || "is claimed"}.`};
     }
     return null;
+  }
+
+  /**
+   * The last events, oldest first, and the `from` of a stream that follows them.
+   * @param {number} count
+   */
+  async last(count) {
+    // Asked first, so that no event falls between an empty page and the stream.
+    const end = await this.#read("latest", "asc", 1, "empty");
+    const {lines} = await this.#read("latest", "desc", count, "empty");
+    const cursor = lines.length > 0 ? JSON.parse(lines[0]).cursor : end.cursor;
+    return {lines: lines.reverse(), from: cursor ? `after:${cursor}` : "earliest"};
   }
 
   /** @param {string | undefined} cursor  of the oldest event that is shown */
@@ -140,7 +166,8 @@ export class Search {
     this.#partition = String(wanted.partition ?? 0);
     const {lines} = await this.#page(String(wanted.offset), "desc", "");
     const isFound = lines.length > 0 && JSON.parse(lines[0]).offset === wanted.offset;
-    const note = `There is no event${this.#key && " with this key"} at offset ${offsetOf(wanted)}.`;
+    const which = this.#filtered.length > 0 ? ` with this ${list(this.#filtered)}` : "";
+    const note = `There is no event${which} at offset ${offsetOf(wanted)}.`;
     return {lines, isFound, note: isFound ? "" : note};
   }
 
@@ -153,10 +180,10 @@ export class Search {
     return isEnd || stops !== this.#stops ? {lines, note: ifEmpty} : this.#page(`after:${cursor}`, order, ifEmpty);
   }
 
-  /** @param {string} from @param {"asc" | "desc"} order @param {number} limit */
-  async #read(from, order, limit) {
+  /** @param {string} from @param {"asc" | "desc"} order @param {number} limit @param {"empty" | ""} [missing] */
+  async #read(from, order, limit, missing = "") {
     const headers = {Accept: "application/json", Prefer: "full-cursors"};
-    const {text} = await this.#weir.request("GET", this.path({from, order, limit: String(limit)}), {headers});
+    const {text} = await this.#weir.request("GET", this.path({from, order, limit: String(limit), missing}), {headers});
     const {cursor, up_to_date} = JSON.parse(text);
     const lines = members(memberText(text, "events") ?? "[]").map((member) => member.text);
     return {lines, cursor, isEnd: Boolean(up_to_date || !cursor)};

@@ -3,6 +3,7 @@
 import {copyButton, curl} from "./publish.js";
 import {drawnLater, html, put, say} from "./draw.js";
 import {eventRow, kColumns} from "./event_row.js";
+import {FilterFields, field} from "./filter_fields.js";
 import {Search, isFollowed} from "./search.js";
 import {Stream} from "./stream.js";
 import {count, list, things} from "./text.js";
@@ -12,10 +13,6 @@ import {count, list, things} from "./text.js";
 
 const kRowsMax = 200;
 const kDrawEveryMs = 100;
-
-/** @param {string} name */
-const field = (name) =>
-  html("input", {"aria-label": `Find by ${name}`, placeholder: name, size: 12, spellcheck: "false"});
 
 export class Tail {
   #weir;
@@ -38,7 +35,10 @@ export class Tail {
   #isHeld = false;
 
   #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 14, spellcheck: "false"});
-  #filters = {key: field("key"), id: field("id"), source: field("source of the id")};
+  #keys = new FilterFields("key");
+  #headers = new FilterFields("header", "header:value");
+  #id = field("id");
+  #source = field("source of the id");
   #hold = html(
     "button",
     {type: "button", class: "plain", "aria-pressed": "false", onclick: () => this.#pause(!this.#isHeld)},
@@ -52,7 +52,7 @@ export class Tail {
   /** @param {Weir} weir */
   constructor(weir) {
     this.#weir = weir;
-    this.#search = new Search(weir, [], "");
+    this.#search = new Search(weir, []);
     const cursors = () => [...this.#rows.rows].flatMap((row) => row.dataset.cursor ?? []);
     const turn = (/** @type {string} */ name, /** @type {() => Promise<Page>} */ find) =>
       html("button", {type: "button", class: "plain", onclick: () => this.#showPage(find)}, name);
@@ -68,7 +68,10 @@ export class Tail {
       {class: "seek"},
       html("label", {}, "From ", this.#from),
       html("datalist", {id: "places"}, ...places.map(([value, label]) => html("option", {value}, label))),
-      ...Object.values(this.#filters),
+      this.#keys.element,
+      this.#headers.element,
+      this.#id,
+      this.#source,
       html("button", {class: "plain"}, "Go"),
       turn("Older", () => this.#search.older(cursors().at(-1))),
       turn("Newer", () => this.#search.newer(cursors()[0])),
@@ -99,13 +102,15 @@ export class Tail {
   open(pattern, from = "-20") {
     this.#pattern = pattern;
     this.#from.value = from;
-    for (const input of Object.values(this.#filters)) input.value = "";
+    this.#keys.clear();
+    this.#headers.clear();
+    this.#id.value = this.#source.value = "";
     this.#go();
   }
 
   #go() {
     this.stop();
-    const {key, id, source} = this.#filters;
+    const [id, source] = [this.#id, this.#source];
     const shown = [...this.#rows.rows]
       .filter((row) => row.dataset.id === id.value)
       .map(({dataset}) => ({topic: dataset.topic ?? "", source: dataset.source ?? ""}));
@@ -118,9 +123,10 @@ export class Tail {
     if (this.#reading.hidden) return say(this.#limits, "This token may not read these events.");
     say(this.#limits, readable[0] === this.#pattern ? "" : `This token may read only ${list(readable)}.`);
     const from = this.#from.value.trim();
-    this.#search = new Search(this.#weir, readable, key.value);
+    this.#search = new Search(this.#weir, readable, {keys: this.#keys.values, headers: this.#headers.values});
     if (id.value !== "") this.#showPage(() => this.#search.byId(id.value, source.value, shown));
     else if (source.value !== "") this.#tell("A source is a part of an id: enter that too.", true);
+    else if (/^-0*[1-9]\d*$/.test(from) && !this.#search.countsBack) this.#followLast(-Number(from));
     else if (isFollowed(from)) this.#openStream(from || "latest");
     else this.#showPage(() => this.#search.at(from));
   }
@@ -138,6 +144,20 @@ export class Tail {
       if (isFound) this.#rows.rows[0].classList.add("found");
       this.#rows.closest(".scrolls")?.scrollTo(0, 0);
       this.#tell(note || "A page of stored events. From -20 follows new ones.", false);
+    } catch (error) {
+      if (request === this.#requests) this.#tell(/** @type {Error} */ (error).message, true);
+    }
+  }
+
+  /** @param {number} count */
+  async #followLast(count) {
+    const request = this.#requests;
+    try {
+      const {lines, from} = await this.#search.last(Math.min(count, kRowsMax));
+      if (request !== this.#requests) return;
+      [this.#lines, this.#count] = [lines, lines.length];
+      this.#openStream(from);
+      this.#draw();
     } catch (error) {
       if (request === this.#requests) this.#tell(/** @type {Error} */ (error).message, true);
     }
@@ -219,7 +239,7 @@ export class Tail {
   /** @param {string} line */
   #row(line) {
     const event = JSON.parse(line);
-    return event.control ? this.#control(event) : eventRow(event, line);
+    return event.control ? this.#control(event) : eventRow(this.#weir, event, line);
   }
   /** @param {any} message */
   #control(message) {

@@ -103,7 +103,7 @@ class Finding(CommandCase):
                 if (++pages === 3) search.stop();
                 return {text: JSON.stringify({events: [], cursor: "e.1", up_to_date: pages === 100})};
             };
-            const search = new Search({request}, ["a"], "rare");
+            const search = new Search({request}, ["a"], {keys: ["rare"], headers: []});
             await search.newer();
             return pages;
         })"""
