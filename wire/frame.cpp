@@ -29,7 +29,7 @@ std::string name_of_type(FrameType type) {
 }
 
 bool known(FrameType type) {
-  return type >= FrameType::hello && type <= FrameType::member_check;
+  return type >= FrameType::hello && type <= FrameType::hold_report;
 }
 
 }  // namespace

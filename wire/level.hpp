@@ -66,6 +66,7 @@ enum class Level : std::uint16_t {
   kept_usage = 7,          ///< quotas count large headers; PackAction::recount
   erased_keys = 7,         ///< TopicAction::erase_key
   escaped_ids = 7,         ///< SenderFlag::escaped_ids
+  held_keys = 8,           ///< the frame HoldReport, without which a leader lets held keys expire
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
   refused_commits = 8,     ///< TransactionState::refused
 };

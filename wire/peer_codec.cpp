@@ -4,6 +4,7 @@
 
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/hold_report_codec.hpp"
 #include "wire/member_check_codec.hpp"
 #include "wire/outcome_codec.hpp"
 #include "wire/pack_codec.hpp"
@@ -89,6 +90,7 @@ struct Encoder {
   EncodedFrame operator()(const BacklogReport& report) const { return encode_pack_message(report); }
   EncodedFrame operator()(const Resync& resync) const { return encode_pack_message(resync); }
   EncodedFrame operator()(const MemberCheck& check) const { return encode_member_check(check); }
+  EncodedFrame operator()(const HoldReport& report) const { return encode_hold_report(report); }
 
  private:
   template <class Table>
@@ -280,6 +282,8 @@ std::expected<PeerMessage, Error> decode(const FrameHeader& header, raft::Bytes 
       return whole(decode_resync(*opened), *opened);
     case FrameType::member_check:
       return whole(decode_member_check(*opened), *opened);
+    case FrameType::hold_report:
+      return whole(decode_hold_report(*opened), *opened);
   }
   return std::unexpected(Error{Errc::unknown_type, "frame type " + std::to_string(static_cast<unsigned>(header.type))});
 }

@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -180,9 +181,17 @@ struct Resync {
   friend bool operator==(const Resync&, const Resync&) = default;
 };
 
+/// 64 KiB, which delays no heartbeat behind it for long.
+inline constexpr std::size_t kHoldsPerReportMax = 4096;
+/// From Level::held_keys on. A member tells the leader of keys that its clients hold.
+struct HoldReport {
+  std::vector<std::pair<std::uint64_t, Position>> timers;  ///< when each key's event is due, and its position
+  friend bool operator==(const HoldReport&, const HoldReport&) = default;
+};
+
 using PeerMessage =
     std::variant<Hello, Welcome, FirstConfig, raft::Message, Forward, ForwardReply, PackReport, PackPoll, PackRequest,
-                 PackPiece, PackDigest, CopyMessage, BacklogReport, Resync, MemberCheck>;
+                 PackPiece, PackDigest, CopyMessage, BacklogReport, Resync, MemberCheck, HoldReport>;
 
 /// Numbers are on the wire: never re-used.
 enum class FrameType : std::uint8_t {
@@ -201,6 +210,7 @@ enum class FrameType : std::uint8_t {
   backlog_report = 13,
   resync = 14,
   member_check = 15,
+  hold_report = 16,
 };
 
 struct FrameHeader {

@@ -4,6 +4,7 @@
 #include <boost/asio/post.hpp>
 #include <exception>
 #include <set>
+#include <span>
 #include <utility>
 #include <variant>
 
@@ -45,6 +46,7 @@ struct Cost {
   std::size_t operator()(const wire::BacklogReport& /*report*/) const { return 0; }
   std::size_t operator()(const wire::Resync& /*resync*/) const { return 0; }
   std::size_t operator()(const wire::MemberCheck& /*check*/) const { return 0; }
+  std::size_t operator()(const wire::HoldReport& report) const { return std::span(report.timers).size_bytes(); }
   std::size_t operator()(const wire::PackPiece& piece) const { return piece.data.size(); }
   std::size_t operator()(const raft::Message& message) const {
     std::size_t bytes = 0;

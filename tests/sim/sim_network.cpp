@@ -42,10 +42,10 @@ constexpr std::uint64_t kTrickleUs = 20'000;
     const std::size_t ids = text.find(' ');
     return text.erase(ids, text.find(' ', ids + 1) - ids);
   }
-  static constexpr const char* kNames[] = {"Hello",         "Welcome",      "Found",      "Raft",
-                                           "Forward",       "ForwardReply", "PackReport", "PackPoll",
-                                           "PackRequest",   "PackPiece",    "PackDigest", "CopyMessage",
-                                           "BacklogReport", "Resync",       "MemberCheck"};
+  static constexpr const char* kNames[] = {"Hello",         "Welcome",      "Found",       "Raft",
+                                           "Forward",       "ForwardReply", "PackReport",  "PackPoll",
+                                           "PackRequest",   "PackPiece",    "PackDigest",  "CopyMessage",
+                                           "BacklogReport", "Resync",       "MemberCheck", "HoldReport"};
   return kNames[message.index()];
 }
 
