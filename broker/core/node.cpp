@@ -102,6 +102,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     parts_->tiering.receive(peer, *copy);
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
+  } else if (const auto* holds = std::get_if<wire::HoldReport>(&message)) {
+    if (parts_->replica.leads() && parts_->roster.is_current(peer)) { parts_->chores.expiry.hear(*holds); }
   } else if (const auto* check = std::get_if<wire::MemberCheck>(&message)) {
     receive(peer, life, *check);
   } else {
@@ -176,6 +178,13 @@ void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32
 
 Backpressure Node::backpressure() const {
   return parts_->writes.cluster_backlog().backpressure();
+}
+
+void Node::hold(HeldKey key, HoldLost lost) {
+  parts_->chores.holds.hold(std::move(key), std::move(lost));
+}
+void Node::release(Position position) {
+  parts_->chores.holds.release(position);
 }
 
 // --- reading

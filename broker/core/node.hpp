@@ -17,6 +17,7 @@
 #include "broker/core/kafka/stamp_clock.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/ports/evicted_pack.hpp"
+#include "broker/core/ports/held_key.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/quota_usage.hpp"
@@ -101,6 +102,11 @@ class Node {
   void produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
+  /// Keeps the key of a stored event from expiring, until release(). `lost` runs, once and later, if the key's timer
+  /// ends or passes to another event. Requires Level::held_keys.
+  void hold(HeldKey key, HoldLost lost);
+  /// The key expires one ttl from now. Does nothing if the hold is lost.
+  void release(Position position);
 
   // --- reading (this node's applied prefix)
   void start_read(Selector selector, From from,

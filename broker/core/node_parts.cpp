@@ -133,7 +133,14 @@ Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clo
                     .log_time = parts.log_time,
                     .clock = clock,
                     .life = parts.life,
-                    .write = write}) {}
+                    .write = write}),
+      expiry(settings, parts.state, parts.replica, parts.log_time, clock, parts.self.config().tick_ms, write),
+      holds({.state = parts.state,
+             .replica = parts.replica,
+             .life = parts.life,
+             .expiry = expiry,
+             .network = network,
+             .clock = clock}) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {
   return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

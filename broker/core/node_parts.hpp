@@ -11,6 +11,8 @@
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
+#include "broker/core/delays/held_keys.hpp"
+#include "broker/core/delays/key_expiry.hpp"
 #include "broker/core/delays/standby_feed.hpp"
 #include "broker/core/groups/dispatcher.hpp"
 #include "broker/core/history/checkpoints/backup_source.hpp"
@@ -81,6 +83,8 @@ struct Node::Parts {
     RetentionProposals retention;
     Coordinator coordinator;
     TransactionWriter transactions;
+    KeyExpiry expiry;
+    HeldKeys holds;
   };
 
   // --- used by all others

@@ -184,6 +184,8 @@ Counters Node::counters() const {
   counters.tables.removed_topics = parts_->state.topics().removed_count();
   counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
   counters.tables.timed_keys = parts_->state.tables().key_timers.queue().size();
+  counters.held_keys = parts_->chores.holds.count();
+  counters.ttl_checks = parts_->chores.expiry.visits();
   const std::uint64_t now_ms = parts_->log_time.now(parts_->state.time_ms(), clock_);
   counters.schedule = schedule_counters(parts_->state.schedule(), now_ms);
   count_transactions(parts_->state.tables(), now_ms, counters.tables.transactions);

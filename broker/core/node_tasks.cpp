@@ -2,7 +2,6 @@
 #include <memory>
 
 #include "broker/core/consensus/clock_watch.hpp"
-#include "broker/core/delays/key_expiry.hpp"
 #include "broker/core/delays/schedule_writer.hpp"
 #include "broker/core/groups/dead_letter_writer.hpp"
 #include "broker/core/kafka/spent_group_proposals.hpp"
@@ -78,8 +77,7 @@ void Node::Parts::list_tasks(Node& node, Disk& disk, const Clock& clock) {
   tasks.add(std::make_unique<IdleRowProposals>(state, replica, log_time, clock), kEverySecond, DependsOn::role);
   tasks.add(std::make_unique<SpentGroupProposals>(state, chores.coordinator, replica, log_time, clock), kEvery50Ms,
             DependsOn::role);
-  tasks.add(std::make_unique<KeyExpiry>(chores.settings, state, replica, log_time, clock, own_write(node)), kEvery50Ms,
-            DependsOn::role);
+  tasks.add(chores.expiry, kEvery50Ms, DependsOn::role);
   tasks.add(std::make_unique<DeadLetterWriter>(state, replica, fetching.log, log_time, clock, life, own_write(node)),
             kEveryTick, DependsOn::state);
   tasks.add([this] { dispatcher.wake_due(); }, kEveryTick, DependsOn::nothing);
@@ -106,6 +104,7 @@ void Node::Parts::list_member_tasks(Node& node) {
   tasks.add([this] { chores.readiness.tick(); }, kEveryTick, DependsOn::log);
   tasks.add([this] { chores.readiness.report(); }, kEvery200Ms, DependsOn::log);
   tasks.add(hand_over, kEvery200Ms, DependsOn::log);
+  tasks.add(chores.holds, kEveryTick, DependsOn::log);
 }
 
 /// For callers who wait.

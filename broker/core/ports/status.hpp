@@ -276,6 +276,8 @@ struct Counters {
   std::uint64_t forwarded = 0;
   TableCounters tables;
   std::uint64_t group_checks = 0;  ///< Dispatcher::checks
+  std::uint64_t held_keys = 0;     ///< by clients of this node
+  std::uint64_t ttl_checks = 0;    ///< KeyExpiry::visits
   std::uint64_t pending_requests = 0;
   std::uint64_t pending_bytes = 0;
   std::uint64_t waiters = 0;
