@@ -30,6 +30,7 @@ constexpr auto kLimitRows = std::to_array<LimitRow>({
     {Limit::subscription_memory, "subscription_memory", "limits.memory", "raise it, or add nodes"},
     {Limit::key_memory, "key_memory", "compact.key_bytes", "raise it, or read fewer topics"},
     {Limit::claims, "claims", "256", "claim more events at a time"},
+    {Limit::holds, "holds", "64", "delete keys, or use more connections"},
     {Limit::backups, "backups", "2", "take one backup after the other"},
     {Limit::watchers, "watchers", "32", "close some consoles"},
 

@@ -37,6 +37,7 @@ enum class Limit : std::uint8_t {
   subscription_memory,
   key_memory,
   claims,
+  holds,
   backups,
   watchers,
 

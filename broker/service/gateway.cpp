@@ -76,6 +76,23 @@ Gateway::Watch Gateway::watch(std::shared_ptr<const Selector> selector, Position
   return Watch(std::move(state));
 }
 
+void Gateway::hold(HeldKey key, asio::any_io_executor reply_on, HoldLost lost) {
+  auto reply = [reply_on = std::move(reply_on), lost = std::move(lost)](HoldLoss loss) mutable {
+    asio::post(reply_on, [lost = std::move(lost), loss]() mutable { lost(loss); });
+  };
+  asio::post(core_, [&node = node_, key = std::move(key), reply = std::move(reply)]() mutable {
+    node.hold(std::move(key), std::move(reply));
+  });
+}
+
+void Gateway::release(Position position) {
+  asio::post(core_, [&node = node_, position] { node.release(position); });
+}
+
+asio::awaitable<std::optional<wire::Refused>> Gateway::refuse_below(wire::Level needed) {
+  return hop<std::optional<wire::Refused>>(core_, [&node = node_, needed] { return node.refuse_below(needed); });
+}
+
 asio::awaitable<bool> Gateway::wait_applied(Position position, std::uint32_t timeout_ms) {
   return hop_and_wait<bool>(core_, [&node = node_, position, timeout_ms](auto done) mutable {
     node.wait_applied(position, timeout_ms, std::move(done));

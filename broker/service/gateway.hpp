@@ -63,6 +63,10 @@ class Gateway {
   [[nodiscard]] Watch watch(std::shared_ptr<const Selector> selector, Position after,
                             boost::asio::any_io_executor reply_on, std::move_only_function<void()> woken,
                             std::optional<raft::Index> read_at = std::nullopt);
+  /// As in Node. `lost` runs on `reply_on`, perhaps even after release().
+  void hold(HeldKey key, boost::asio::any_io_executor reply_on, HoldLost lost);
+  void release(Position position);
+  boost::asio::awaitable<std::optional<wire::Refused>> refuse_below(wire::Level needed);
   boost::asio::awaitable<bool> wait_applied(Position position, std::uint32_t timeout_ms);
   boost::asio::awaitable<bool> barrier(std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<std::optional<wire::Claimed>, ReadError>> find_id(wire::IdClaim id);

@@ -269,6 +269,7 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
   }
   if (name != "headers" && !is_text_member(name)) {
     if (is_mark_member(name)) { return take_mark(event.marks, member); }
+    if (name == "hold") { return std::unexpected("'hold' is only for a pub message on a WebSocket"); }
     return std::unexpected("'" + member.name +
                            "' is not a member of an event; put your own record under 'data': {\"data\":{…}}");
   }

@@ -1,8 +1,10 @@
 #include "broker/http/api/mark_input.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/ports/held_key.hpp"
 #include "values/event_marks.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
@@ -91,6 +93,18 @@ std::expected<void, std::string> check_marks(const wire::EventView& event) {
     }
   }
   return check_mark_rules(marks, event);
+}
+
+HoldTtl parse_hold(std::string_view hold, const wire::EventView& event) {
+  if (hold == "false") { return std::nullopt; }
+  if (hold != "true") { return std::unexpected("'hold' must be true or false"); }
+  if (event.topic == kScheduleTopic) { return std::unexpected("hold cannot be combined with delay or deliver_at"); }
+  if (!event.id.empty()) { return std::unexpected("hold cannot be combined with id: a duplicate would hold nothing"); }
+  if (wire::is_tombstone(event.content_type, event.body)) { return std::unexpected("a tombstone cannot be held"); }
+  const auto ttl = std::ranges::find(event.headers, values::kTtlMark, &wire::Header::name);
+  const auto ttl_ms = ttl == event.headers.end() ? std::nullopt : values::ttl_ms_of(ttl->value);
+  if (ttl_ms.value_or(0) >= kHoldTtlMsMin) { return ttl_ms; }
+  return std::unexpected("hold needs a key, and a ttl of at least " + std::to_string(kHoldTtlMsMin / 1000) + "s");
 }
 
 }  // namespace weir::broker::http

@@ -2,7 +2,9 @@
 // response. Pure: no thread rule.
 #pragma once
 
+#include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,5 +32,10 @@ struct MarkInput {
 
 /// Checks that the marks of an event or envelope are well-formed, and fit the event and each other.
 [[nodiscard]] std::expected<void, std::string> check_marks(const wire::EventView& event);
+
+/// The ttl in ms of an event whose key is to be held; nothing if it is not.
+using HoldTtl = std::expected<std::optional<std::uint64_t>, std::string>;
+/// `hold`: that member of a WebSocket's `pub`, as JSON. `event` has passed check_marks().
+[[nodiscard]] HoldTtl parse_hold(std::string_view hold, const wire::EventView& event);
 
 }  // namespace weir::broker::http

@@ -48,6 +48,8 @@ std::string HttpMetrics::text() const {
   out.begin("weir_websockets_dropped_total", "counter", "WebSockets that the broker has given up, by reason.");
   out.sample(label("reason", "silent"), websockets_silent.load(std::memory_order_relaxed));
   out.sample(label("reason", "stalled"), websockets_stalled.load(std::memory_order_relaxed));
+  out.counter("weir_holds_lost_total", "Holds that something other than their WebSocket's own publish has ended.",
+              holds_lost.load(std::memory_order_relaxed));
   return out.take();
 }
 

@@ -32,6 +32,7 @@ class HttpMetrics {
   Count websockets_open = 0;
   Count websockets_silent = 0;
   Count websockets_stalled = 0;
+  Count holds_lost = 0;
   Count backups_open = 0;
   Count subscriptions_open = 0;
 

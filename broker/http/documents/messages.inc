@@ -14,6 +14,7 @@ R"json({
     "id": {"type": "string"}, "source": {"type": "string"}, "key": {"type": "string"}, "headers": {"type": "object"}, "content_type": {"type": "string"},
     "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
     "last": {"type": "boolean"}, "ttl": {"type": "string"}, "replace": {"type": "boolean"},
+    "hold": {"type": "boolean", "description": "The key does not expire while this connection lives. Needs `key`, and a `ttl` of at least 5 seconds."},
     "data": {}, "data_base64": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "expect": {"type": "integer"}, "delay": {"type": "string"}, "deliver_at": {"type": "string"}
   }}, "examples": [{"payload": {"op": "pub", "rid": 9, "topic": "orders/new", "id": "w-1", "data": {"n": 1}}}]},
   "batch": {"summary": "Store events of several topics and commit groups, all or nothing", "payload": {"type": "object", "required": ["op"], "properties": {
@@ -75,6 +76,10 @@ R"json({
   }}},
   "removed": {"summary": "The subscription's one topic was removed", "payload": {"type": "object", "required": ["op", "sid", "topic", "cause"], "properties": {
     "op": {"const": "removed"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"enum": ["deleted", "expired"]}
+  }}},
+  "hold-lost": {"summary": "This connection no longer holds a key", "payload": {"type": "object", "required": ["op", "topic", "taken"], "properties": {
+    "op": {"const": "hold-lost"}, "topic": {"type": "string"}, "key": {"type": "string"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"},
+    "taken": {"type": "boolean", "description": "Another event with a `ttl` has the key."}
   }}},
   "goaway": {"summary": "This node stops serving: go on with another one", "payload": {"type": "object", "required": ["op", "to"], "properties": {
     "op": {"const": "goaway"}, "to": {"type": ["string", "null"]}, "cursors": {"type": "object", "description": "Where each subscription resumes, by `sid`.", "additionalProperties": {"type": ["string", "null"]}}

@@ -45,6 +45,13 @@ std::string_view Liveness::with_pings(std::string_view frames, std::string& buff
 }
 
 Liveness::Action Liveness::check(Clock::time_point now, const HttpLimits& limits, Socket socket) {
+  if (!socket.is_read && !socket.full_since) { unread_at_ = now; }
+  if (socket.holds_keys) {
+    // One tick early, so that the sum of the two limits is never exceeded.
+    const milliseconds tick(std::min<std::uint32_t>(limits.ping_timeout_ms / 4, 500));
+    const auto silence_max = milliseconds(limits.heartbeat_ms) + milliseconds(limits.ping_timeout_ms) - tick;
+    if (now - std::max(heard_at_, unread_at_) >= silence_max) { return Action::drop_silent; }
+  }
   if (socket.full_since) {
     // A socket takes more only when much of its buffer is free, so the pongs of a slow reader come more often.
     const bool is_stalled = now - std::max(*socket.full_since, ponged_at_) > milliseconds(limits.stalled_write_ms);

@@ -26,6 +26,7 @@ class Liveness {
   struct Socket {
     std::optional<Clock::time_point> full_since = {};  ///< it has taken no byte since then
     bool is_read = true;                               ///< false: the broker pauses, and so would not see a pong
+    bool holds_keys = false;                           ///< then a full socket does not give a silent client more time
   };
 
   /// The distance between the pings in a backlog, about 30 small events at first. It grows for a quick client.
@@ -48,6 +49,7 @@ class Liveness {
   Clock::time_point heard_at_;
   Clock::time_point ponged_at_;  ///< for a ping that was open
   Clock::time_point pinged_at_;
+  Clock::time_point unread_at_;                ///< when the broker last paused, though the client took what it was sent
   std::optional<Clock::time_point> asked_at_;  ///< the first ping that check() has asked for since `heard_at_`
   std::size_t open_pings_ = 0;
   std::size_t unpinged_bytes_ = 0;

@@ -281,10 +281,11 @@ void WebSocket::tick(Clock::time_point now) {
     renewed_at_ = now;
     feeds_.renew_cursors();
   }
-  if (feeds_.watch_staleness(now) || session_->must_yield()) { send_away(); }
+  if (feeds_.watch_staleness(now) || (holds_ && holds_->must_move(now)) || session_->must_yield()) { send_away(); }
   if (wire_->is_finished()) { return; }
   const auto full_since = wire_->is_blocked() ? std::optional(wire_->last_sent()) : std::nullopt;
-  const auto action = liveness_.check(now, limits, {.full_since = full_since, .is_read = !reading_pauses()});
+  const auto action = liveness_.check(
+      now, limits, {.full_since = full_since, .is_read = !reading_pauses(), .holds_keys = holds_ && !holds_->empty()});
   if (action == Liveness::Action::ping) {
     wire_->send(frame_header(FrameKind::ping, Packing::none, 0), WsWire::Content::responses, WsWire::When::now);
   } else if (action != Liveness::Action::none) {
@@ -321,17 +322,21 @@ void WebSocket::leave_if_answered() {
 void WebSocket::close(CloseCode code, std::string_view reason) {
   if (is_closing()) { return; }
   stage_ = Stage::closing;
-  stop_feeds();
-  claims_.interrupt();
+  stop_serving();
   wire_->finish(close_frame(code, reason));
   may_read_.notify();
+}
+
+void WebSocket::stop_serving() {
+  stop_feeds();
+  claims_.interrupt();
+  if (holds_) { holds_->end_all(); }
 }
 
 void WebSocket::end() {
   if (std::exchange(stage_, Stage::ended) == Stage::ended) { return; }
   if (wire_->has_timed_out()) { session_->report(Limit::stalled_write); }
-  stop_feeds();
-  claims_.interrupt();
+  stop_serving();
   wire_->close();
   may_read_.notify();
 }

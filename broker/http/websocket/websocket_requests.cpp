@@ -7,6 +7,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/audit.hpp"
 #include "broker/service/session/authentication.hpp"
+#include "broker/service/session/barrier.hpp"
 #include "broker/service/session/offload.hpp"
 #include "values/partition_name.hpp"
 
@@ -19,24 +20,46 @@ void WebSocket::handle_message(std::string_view message, FrameKind kind) {
     close(CloseCode::unknown_data, "binary messages need the subprotocol weir.bin.v1");
   } else if (cloud_) {
     perform(cloud_->parse(message, thread_->limits()));
-  } else if (message.size() < kLongTextBytes) {
-    perform(parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage, node_.level));
   } else {
+    if (message.size() < kLongTextBytes) {
+      WsOperation operation = parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage, node_.level);
+      if (!needs_level_check(operation)) { return perform(std::move(operation)); }
+    }
     is_parsing_ = true;
-    spawn(parse_long_text(std::string(message)));
+    spawn(handle_later(std::string(message)));
   }
 }
 
-asio::awaitable<void> WebSocket::parse_long_text(std::string text) {
+asio::awaitable<void> WebSocket::handle_later(std::string text) {
   auto parse = [message = std::string_view(text), limits = limits_for_later(*thread_), node = node_] {
     return parse_operation(message, *limits, wall_clock_ms(), node.lineage, node.level);
   };
   WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
+  if (needs_level_check(operation)) {
+    const Decision allowed = co_await check_level();
+    const auto rid = std::get<WsPublish>(operation).receipt.rid;
+    if (!allowed) { operation = WsRefused{.rid = rid, .sid = {}, .failure = allowed.error()}; }
+  }
   if (!is_closing()) { perform(std::move(operation)); }
   message_share_.release();
   is_parsing_ = false;
   may_read_.notify();
   leave_if_answered();
+}
+
+bool WebSocket::needs_level_check(const WsOperation& operation) const {
+  const auto* const publish = std::get_if<WsPublish>(&operation);
+  return publish != nullptr && publish->hold_ttl_ms && node_.level < wire::Level::held_keys;
+}
+
+/// The level may have risen since the connection began, and this node may not have applied that yet.
+asio::awaitable<Decision> WebSocket::check_level() {
+  const Decision is_current = co_await pass_barrier(thread_, thread_->limits().publish_timeout_ms);
+  if (!is_current) { co_return is_current; }
+  const auto refused = co_await thread_->gateway().refuse_below(wire::Level::held_keys);
+  if (refused) { co_return std::unexpected(failure_of(*refused, Retry::safe)); }
+  node_.is_stale = true;
+  co_return Decision{};
 }
 
 void WebSocket::perform(WsOperation&& operation) {
@@ -106,16 +129,31 @@ void WebSocket::begin_claim(WsClaim operation, std::string ack) {
                 });
 }
 
+Decision WebSocket::admit_hold(const WsPublish& operation) {
+  if (!holds_) {
+    holds_ = std::make_shared<WsHolds>(session_, [this](std::string_view frame) {
+      http_->metrics().holds_lost.fetch_add(1, std::memory_order_relaxed);
+      answer(frame);
+    });
+  }
+  return holds_->admit(operation);
+}
+
 void WebSocket::handle(const WsPublish& operation) {
+  if (const Decision admitted = operation.hold_ttl_ms ? admit_hold(operation) : Decision{}; !admitted) {
+    return handle(WsRefused{.rid = operation.receipt.rid, .sid = {}, .failure = admitted.error()});
+  }
+  ClientSession::Done done = responder(operation.receipt);
+  if (holds_) { done = holds_->follow(operation, std::move(done)); }
   const WriteOptions options{.timeout_ms = thread_->limits().publish_timeout_ms};
   if (!operation.expected || operation.expected_partition == 0) {
-    session_->publish(operation.event.view(), operation.expected, options, responder(operation.receipt));
+    session_->publish(operation.event.view(), operation.expected, options, std::move(done));
     return;
   }
   wire::PublishBuilder builder;
   builder.add(operation.event.view());
   builder.expect(values::partition_name(operation.event.topic, operation.expected_partition), *operation.expected);
-  session_->write(builder.finish().value_or(raft::Bytes{}), options, responder(operation.receipt));
+  session_->write(builder.finish().value_or(raft::Bytes{}), options, std::move(done));
 }
 
 void WebSocket::handle(const WsCommit& operation) {
@@ -171,6 +209,7 @@ asio::awaitable<void> WebSocket::sign_in(WsAuth operation) {
     sign_in_.until = Clock::time_point::min();
     answer(ack_frame(operation.rid));
     check_feeds();
+    if (holds_) { holds_->check_rights(); }
     follow_url();
   } else {
     audit_if_denied(*session_, "WebSocket auth", owner.error());

@@ -19,6 +19,7 @@
 #include "broker/http/websocket/ws_claims.hpp"
 #include "broker/http/websocket/ws_cloud.hpp"
 #include "broker/http/websocket/ws_frame.hpp"
+#include "broker/http/websocket/ws_holds.hpp"
 #include "broker/http/websocket/ws_message.hpp"
 #include "broker/http/websocket/ws_wire.hpp"
 #include "broker/runtime/signal.hpp"
@@ -101,6 +102,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   /// The closing handshake, whichever side began it. Returns when the client has ended the connection, or tick() has.
   asio::awaitable<void> finish_closing();
   void end_sending_if_due();
+  /// Ends subscriptions, claims and holds.
+  void stop_serving();
   /// Ends the connection immediately.
   void end();
   [[nodiscard]] bool is_closing() const { return stage_ >= Stage::closing; }
@@ -112,11 +115,16 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
 
   // --- requests (websocket_requests.cpp)
   void handle_message(std::string_view message, FrameKind kind);
-  asio::awaitable<void> parse_long_text(std::string text);
+  /// For a message that is long, or asks for a hold before the level is known to allow that.
+  asio::awaitable<void> handle_later(std::string text);
+  [[nodiscard]] bool needs_level_check(const WsOperation& operation) const;
+  asio::awaitable<Decision> check_level();
   void handle_binary(raft::Bytes message);
   /// All operations of all subprotocols come through here.
   void perform(WsOperation&& operation);
   void handle(const WsPublish& operation);
+  /// Call before a publish that asks for a hold.
+  [[nodiscard]] Decision admit_hold(const WsPublish& operation);
   void handle(const WsCommit& operation);
   void handle(WsBatch operation);
   void handle(WsClaim operation) { begin_claim(std::move(operation), {}); }
@@ -200,9 +208,10 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   std::size_t counted_feeds_ = 0;  ///< in the metrics
   Clock::time_point renewed_at_;   ///< Feeds::renew_cursors
   WsClaims claims_;
+  std::shared_ptr<WsHolds> holds_;  ///< null until the client asks for one
   Stage stage_ = Stage::open;
   bool refused_ = false;     ///< a publish found no room: reading pauses until the next answer or tick
-  bool is_parsing_ = false;  ///< another thread parses a long message, and reading pauses
+  bool is_parsing_ = false;  ///< handle_later() has a message, and reading pauses
   Signal may_read_;
 };
 

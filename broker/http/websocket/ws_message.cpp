@@ -147,7 +147,7 @@ WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::u
 }
 
 WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
-  static constexpr std::array<std::string_view, 3> kOfTheFrame = {"op", "rid", "expect"};
+  static constexpr std::array<std::string_view, 4> kOfTheFrame = {"op", "rid", "expect", "hold"};
   auto parsed = event_from_members(frame.members, limits, kOfTheFrame);
   if (!parsed) { return frame.refuse(std::move(parsed.error())); }
   if (parsed->kind == LineKind::control) { return frame.refuse(bad_request("an event has 'data' or 'data_base64'")); }
@@ -159,8 +159,14 @@ WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
   }
   const auto partition = parse_partition(expected ? frame.raw("partition").value_or("0") : "0");
   if (!partition) { return frame.refuse(bad_request(partition.error())); }
+  const auto hold = frame.raw("hold");
+  const auto hold_ttl_ms = hold ? parse_hold(*hold, parsed->event.view()) : HoldTtl{};
+  if (!hold_ttl_ms) { return frame.refuse(bad_request(hold_ttl_ms.error())); }
   WsOperation operation = publish_of(std::move(parsed->event), frame.rid, expected);
-  if (auto* const publish = std::get_if<WsPublish>(&operation)) { publish->expected_partition = *partition; }
+  if (auto* const publish = std::get_if<WsPublish>(&operation)) {
+    publish->expected_partition = *partition;
+    publish->hold_ttl_ms = *hold_ttl_ms;
+  }
   return operation;
 }
 
