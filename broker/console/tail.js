@@ -36,7 +36,7 @@ export class Tail {
 
   #from = html("input", {"aria-label": "From", value: "-20", list: "places", size: 14, spellcheck: "false"});
   #keys = new FilterFields("key");
-  #headers = new FilterFields("header", "header:value");
+  #headers = new FilterFields("header", "header: value");
   #id = field("id");
   #source = field("source of the id");
   #hold = html(
@@ -123,7 +123,9 @@ export class Tail {
     if (this.#reading.hidden) return say(this.#limits, "This token may not read these events.");
     say(this.#limits, readable[0] === this.#pattern ? "" : `This token may read only ${list(readable)}.`);
     const from = this.#from.value.trim();
-    this.#search = new Search(this.#weir, readable, {keys: this.#keys.values, headers: this.#headers.values});
+    // As in the form that publishes, blanks around the colon are no part of the name or the value.
+    const headers = this.#headers.values.map((header) => header.trim().replace(/\s*:\s*/, ":"));
+    this.#search = new Search(this.#weir, readable, {keys: this.#keys.values, headers});
     if (id.value !== "") this.#showPage(() => this.#search.byId(id.value, source.value, shown));
     else if (source.value !== "") this.#tell("A source is a part of an id: enter that too.", true);
     else if (/^-0*[1-9]\d*$/.test(from) && !this.#search.countsBack) this.#followLast(-Number(from));

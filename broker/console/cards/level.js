@@ -139,7 +139,7 @@ export class LevelCard {
     this.#back.disabled = this.#next.disabled = false;
     const whose = this.#weir.rights?.within("sub", "**")[0] === "**" ? "" : "Only what this token may see is counted.";
     const asOf = isSlow ? `As of ${clock(Date.now() * 1000, "s")}. ` : "";
-    say(this.#said, `${asOf}Events and sizes include what compaction has removed. ${whose}`);
+    say(this.#said, `${asOf}Events and sizes include what was compacted or removed. ${whose}`);
     this.#measure();
     this.#draw();
   }
