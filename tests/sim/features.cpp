@@ -44,6 +44,7 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::read_errors, "read_errors", 40},
     FeatureRow{Feature::disk_images, "disk_images", 50},
     FeatureRow{Feature::moves, "moves", 50},
+    FeatureRow{Feature::holders, "holders", 25},
     FeatureRow{Feature::topic_changes, "topic_changes", 75},
     FeatureRow{Feature::delays, "delays", 65},
     FeatureRow{Feature::tokens, "tokens", 50},

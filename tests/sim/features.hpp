@@ -45,7 +45,8 @@ enum class Feature : std::uint8_t {
   chosen_partitions,
   quiet_days,  ///< Kafka's producers are forgotten
   transactions,
-  quotas,  ///< compacted topics have one, which is often full
+  holders,  ///< before the run, the clients of a cluster of its own hold keys through faults
+  quotas,   ///< compacted topics have one, which is often full
 };
 
 class Features {

@@ -12,6 +12,7 @@
 #include "broker/core/state/tables/ids/known_ids.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/checkers/checkers.hpp"
+#include "tests/sim/holders.hpp"
 #include "tests/sim/limping.hpp"
 #include "tests/sim/moves.hpp"
 #include "tests/sim/read_errors.hpp"
@@ -190,18 +191,7 @@ Result Simulation::run() {
   if (small_disks_) { small_disks_->start(); }
   if (other_cluster_) { other_cluster_->start(); }
   if (odd_member_) { odd_member_->start(); }
-  if (has(Feature::limping) && world_.settings.mistake == Mistake::none) {
-    if (auto found = Limping(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
-  }
-  if (has(Feature::wrong_clocks) && world_.settings.mistake == Mistake::none) {
-    if (auto found = WrongClocks(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
-  }
-  if (has(Feature::read_errors) && world_.settings.mistake == Mistake::none) {
-    if (auto found = ReadErrors(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
-  }
-  if (has(Feature::moves) && world_.settings.mistake == Mistake::none) {
-    if (auto found = Moves(world_.settings).run(); !found.empty()) { world_.checkers->verdict.fail(found); }
-  }
+  if (world_.settings.mistake == Mistake::none) { run_own_clusters(); }
   run_faults();
   if (world_.checkers->verdict.holds()) { run_healed(); }
   return {Figures{.seed = world_.settings.seed,
@@ -211,6 +201,17 @@ Result Simulation::run() {
                   .events = world_.checkers->model.events().size(),
                   .coverage = world_.history.coverage},
           world_.checkers->verdict.violation()};
+}
+
+void Simulation::run_own_clusters() {
+  const auto report = [this](const std::string& violation) {
+    if (!violation.empty()) { world_.checkers->verdict.fail(violation); }
+  };
+  if (has(Feature::limping)) { report(Limping(world_.settings).run()); }
+  if (has(Feature::wrong_clocks)) { report(WrongClocks(world_.settings).run()); }
+  if (has(Feature::read_errors)) { report(ReadErrors(world_.settings).run()); }
+  if (has(Feature::moves)) { report(Moves(world_.settings).run()); }
+  if (has(Feature::holders)) { report(Holders(world_.settings).run()); }
 }
 
 /// Now and then creates or removes a token. Nobody waits for the outcome.

@@ -62,6 +62,8 @@ class Simulation {
   void change_tokens();
   /// Now and then restores from the bucket.
   void try_restores();
+  /// The features that have a cluster of their own.
+  void run_own_clusters();
   void run_faults();
   void run_healed();
   /// Returns whether the bucket is down.
