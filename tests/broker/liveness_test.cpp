@@ -53,6 +53,17 @@ TEST_F(Pings, ASilentClientIsPingedEachHeartbeatAndThenDropped) {
   EXPECT_EQ(liveness.check(now + 46s, limits, {}), Action::drop_silent);
 }
 
+TEST_F(Pings, ASilentHolderIsDroppedWithin45SecondsEvenIfItsSocketHasFilled) {
+  const Liveness::Socket full{.full_since = now + 40s, .holds_keys = true};
+  EXPECT_EQ(liveness.check(now + 44s, limits, full), Action::none);
+  EXPECT_EQ(liveness.check(now + 44'500ms, limits, full), Action::drop_silent);
+}
+
+TEST_F(Pings, AHolderIsNotSilentWhileTheBrokerReadsNothing) {
+  EXPECT_EQ(liveness.check(now + 50s, limits, {.is_read = false, .holds_keys = true}), Action::ping);
+  EXPECT_EQ(liveness.check(now + 51s, limits, {.holds_keys = true}), Action::none);
+}
+
 TEST_F(Pings, AReaderOfOneEventASecondStaysThroughABacklog) {
   EXPECT_GT(read(backlog(2000), 1s), 50);
 }

@@ -52,6 +52,16 @@ TEST(PeerMessage, ARefusalSaysWhatBecameOfTheCallersData) {
   EXPECT_FALSE(round_trip(impossible));
 }
 
+TEST(PeerMessage, AReportOfHoldsHasAtMost4096) {
+  HoldReport report;
+  while (report.timers.size() < kHoldsPerReportMax) {
+    report.timers.emplace_back(1'700'000'000'000 + report.timers.size(), Position{report.timers.size() + 1});
+  }
+  EXPECT_EQ(round_trip(report).value(), PeerMessage(report));
+  report.timers.emplace_back(1, Position{1});
+  EXPECT_FALSE(round_trip(report));
+}
+
 TEST(PeerMessage, AReportOfAcksHasPossibleNumbersForAtMost64Members) {
   const MemberAck ack{.node = raft::NodeId{2}, .term = raft::Term{5}};
   EXPECT_TRUE(round_trip(MemberCheck{ReadyReport{Readiness::stale}}));
