@@ -69,6 +69,7 @@ enum class Level : std::uint16_t {
   held_keys = 8,           ///< the frame HoldReport, without which a leader lets held keys expire
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
   refused_commits = 8,     ///< TransactionState::refused
+  removed_events = 8,      ///< TopicAction::remove_events
 };
 
 /// The highest level that this build knows.

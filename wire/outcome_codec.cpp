@@ -68,7 +68,7 @@ struct OutcomeEncoder {
                                     changed.first_offset.value, changed.next_offset.value, changed.bytes,
                                     changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
                                     changed.settings.compact, changed.partitions, changed.settings.keeps_copied_ids,
-                                    changed.settings.expire_ms, changed.is_closed)
+                                    changed.settings.expire_ms, changed.is_closed, changed.removed_count)
                 .Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
@@ -179,7 +179,8 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
                       .keep = decode_sender_texts(table.keep(), kKeptNamesMax, rules),
                       .flags = table.flags()},
           .partitions = table.partitions(),
-          .is_closed = table.closed()};
+          .is_closed = table.closed(),
+          .removed_count = table.removed_count()};
 }
 
 std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {

@@ -86,6 +86,7 @@ Level TopicChange::level() const {
   need(is_of_pattern(), Level::topic_defaults);
   need(action == TopicAction::erase_key, Level::erased_keys);
   need(action == TopicAction::copy, Level::standby_copies);
+  need(action == TopicAction::remove_events, Level::removed_events);
   return needed;
 }
 

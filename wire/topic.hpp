@@ -118,6 +118,25 @@ enum class TopicAction : std::uint8_t {
   remove = 4,     ///< deletes its events, ids and settings; offsets continue
   erase_key = 5,  ///< from Level::erased_keys on: deletes a key of a closed topic, without an event
   copy = 6,       ///< from Level::standby_copies on: like put, and passes quotas
+  /// From Level::removed_events on: hides single events, until an erasure takes them out of their packs.
+  remove_events = 7,
+};
+
+/// Applying so many takes about a millisecond.
+inline constexpr std::size_t kEventsPerRemovalMax = 1000;
+
+/// What a node has found for TopicAction::remove_events (docs/design/state.md#removing-events).
+struct EventRemoval {
+  struct Event {
+    Position position;
+    Offset offset;
+    std::uint16_t partition = 0;
+    friend bool operator==(const Event&, const Event&) = default;
+  };
+  std::vector<Event> events = {};  ///< ascending by position
+  bool checks_keys = false;        ///< none is the latest event of its key, as a compacted topic requires
+  std::uint64_t timer_due_ms = 0;  ///< finds the timer of the one that has a time to live; 0 = none has
+  friend bool operator==(const EventRemoval&, const EventRemoval&) = default;
 };
 
 /// Limits for all topics that match a pattern together; 0 = none. From Level::quotas on.
@@ -145,6 +164,7 @@ struct TopicChange {
   /// Only for a pattern. It replaces the one that it has; empty = that stays, unless the defaults are removed.
   std::optional<Quota> quota = {};
   Hash128 key = {};  ///< of TopicAction::erase_key: key_hash()
+  EventRemoval removal = {};
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }
@@ -171,6 +191,7 @@ struct TopicChanged {
   SenderSettings senders = {};
   std::uint16_t partitions = 1;  ///< the offsets are those of the first
   bool is_closed = false;
+  std::uint32_t removed_count = 0;  ///< of TopicAction::remove_events: the events that were not gone before
   friend bool operator==(const TopicChanged&, const TopicChanged&) = default;
 };
 

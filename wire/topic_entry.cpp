@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <utility>
 
 #include "values/partition_name.hpp"
 #include "wire/entry_generated.h"
@@ -57,6 +58,35 @@ std::vector<NamedBytes> decode_kafka_configs(const Strings* list, Rules& rules) 
   return configs;
 }
 
+flatbuffers::Offset<flatbuffers::Vector<const fbs::RemovedEvent*>> encode_removed(
+    flatbuffers::FlatBufferBuilder& builder, const EventRemoval& removal) {
+  if (removal.events.empty()) { return 0; }
+  std::vector<fbs::RemovedEvent> structs;
+  structs.reserve(removal.events.size());
+  for (const auto& event : removal.events) {
+    structs.emplace_back(event.position.value, event.offset.value, event.partition);
+  }
+  return builder.CreateVectorOfStructs(structs);
+}
+
+EventRemoval decode_removal(const fbs::TopicChange& table, Rules& rules) {
+  EventRemoval removal{.checks_keys = table.checks_keys(), .timer_due_ms = table.timer_due_ms()};
+  const auto* const events = table.removed();
+  rules.that((events != nullptr) == (table.action() == fbs::TopicAction::remove_events), "removed events: where due");
+  if (events == nullptr) { return removal; }
+  rules.that(events->size() > 0 && events->size() <= kEventsPerRemovalMax, "removed events: 1 to 1,000");
+  rules.that(well_placed(events->Data(), kAlignment), "removed events: aligned");
+  if (!rules.hold()) { return removal; }
+  std::uint64_t last = 0;
+  for (const fbs::RemovedEvent* event : *events) {
+    rules.number(std::max(event->position(), event->offset()), "removed event: below 2^62");
+    rules.that(std::exchange(last, event->position()) < event->position(), "removed events: positions rise");
+    rules.that(event->partition() < values::kPartitionsMax, "removed event: of a partition below 1,000");
+    removal.events.push_back({Position{event->position()}, Offset{event->offset()}, event->partition()});
+  }
+  return removal;
+}
+
 TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic, Rules& rules) {
   using enum fbs::SettingKind;
   TopicChange change{.topic = std::string(topic),
@@ -70,7 +100,8 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
                      .partitions = table.partitions(),
                      .unsets_copied_ids = table.unsets_copied_ids(),
                      .unsets_expire = table.unsets_expire(),
-                     .key = {.high = table.key_high(), .low = table.key_low()}};
+                     .key = {.high = table.key_high(), .low = table.key_low()},
+                     .removal = decode_removal(table, rules)};
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
   change.settings.compact = table.compact();
   change.settings.keeps_copied_ids = table.keeps_copied_ids();
@@ -82,7 +113,7 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
   }
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
-  rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::copy,
+  rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove_events,
              "action: a known one");
   rules.that(change.action != TopicAction::remove || change.senders == SenderChange{},
              "settings for senders: where set");
@@ -108,13 +139,15 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
     const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
     const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
+    const auto removed = encode_removed(builder, change.removal);
     const Quota quota = change.quota.value_or(Quota{});
     changes.push_back(fbs::CreateTopicChange(
         builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes, &count, &dedup, lines, id_from,
         keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
         change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids,
         change.settings.expire_ms, change.unsets_expire, change.quota ? std::optional(quota.bytes) : std::nullopt,
-        quota.topics, quota.tenant_level, change.key.high, change.key.low));
+        quota.topics, quota.tenant_level, change.key.high, change.key.low, removed, change.removal.checks_keys,
+        change.removal.timer_due_ms));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);
@@ -148,6 +181,7 @@ std::expected<TopicEntry, Error> decode_topic(const raft::Bytes& data) {
     rules.that(configs == nullptr || configs->size() <= 2 * kTopicConfigsMax, "configs: at most 64");
     if (!rules.hold()) { return rules.error(); }
     for (const auto text : texts_of(configs)) { bytes_copied += text.size(); }
+    if (const auto* removed = change->removed()) { bytes_copied += removed->size() * sizeof(fbs::RemovedEvent); }
     rules.that(bytes_copied <= bytes.size(), "changes: no shared strings");
     if (!rules.hold()) { return rules.error(); }
     entry.changes.push_back(decode_change(*change, topic, rules));

@@ -176,6 +176,12 @@ void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32
   if (parts_->writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(answer))) { settle_soon(); }
 }
 
+void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
+  if (auto refused = refuse_below(wire::Level::removed_events)) { return done(std::unexpected(*std::move(refused))); }
+  parts_->removals.plan(std::move(query), timeout_ms, std::move(done));
+  settle_all();
+}
+
 Backpressure Node::backpressure() const {
   return parts_->writes.cluster_backlog().backpressure();
 }

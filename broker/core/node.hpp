@@ -22,6 +22,7 @@
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/quota_usage.hpp"
 #include "broker/core/ports/reading.hpp"
+#include "broker/core/ports/removal.hpp"
 #include "broker/core/ports/standby_page.hpp"
 #include "broker/core/ports/status.hpp"
 #include "broker/core/ports/time_seek.hpp"
@@ -100,6 +101,8 @@ class Node {
   /// of an unknown producer, get the first offset of the partition. A staged batch (staging_request) has one result,
   /// with the offset that its first record is expected to get.
   void produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done);
+  /// Finds the events that the query names, among all that were committed before. write() then removes them.
+  void plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
   /// Keeps the key of a stored event from expiring, until release(). `lost` runs, once and later, if the key's timer

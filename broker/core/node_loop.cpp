@@ -188,6 +188,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   parts_->chores.retention.applied(entry, applied);
   parts_->fetching.standby.applied(entry, applied);
   parts_->fetching.timestamps.applied(entry);
+  parts_->fetching.keys.applied(entry);
   parts_->writes.quotas().applied(applied);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
@@ -249,6 +250,7 @@ void Node::skipped(raft::Index reached, raft::Entry config) {
   parts_->life.revoked_are(parts_->state.revoked());
   parts_->life.senders_are(parts_->state.senders());
   parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
+  parts_->fetching.keys.installed();
   parts_->writes.skipped(reached);
   parts_->reads.forget_topics();
   parts_->changes.skipped(reached);

@@ -35,6 +35,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       packing(for_packs(disk, network, clock)),
       fetching(*this, disk, clock),
       reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
+      removals(state, members, reads, turns, clock),
       writes(self, state, replica, levels, changes, roster, fetching.log, fetching.packs, packing.backlog(), log_time,
              network, disk, clock, life,
              {.dispatch = [this](WriteJob job) { dispatcher.take(std::move(job)); },

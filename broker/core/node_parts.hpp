@@ -39,6 +39,7 @@
 #include "broker/core/reading/log_timestamps.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/core/reading/reads.hpp"
+#include "broker/core/reading/removal_search.hpp"
 #include "broker/core/reading/time_seeks.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task_list.hpp"
@@ -115,6 +116,7 @@ struct Node::Parts {
   // --- clients
   Fetching fetching;
   Reads reads;
+  RemovalSearch removals;
   Writes writes;
   Dispatcher dispatcher;
   Chores chores;

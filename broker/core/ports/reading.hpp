@@ -191,7 +191,7 @@ struct ReadBatch {
   bool up_to_date = false;        ///< no further events match in what is applied here
   bool fetched = false;           ///< some of it was read from disk
   Position applied;               ///< this node's applied position at the time
-  bool has_holes = false;         ///< the single topic is or was compacted: missing offsets are no gap
+  bool has_holes = false;         ///< Topic::has_holes of the single topic: missing offsets are no gap
   bool spans_partitions = false;  ///< the single topic is read in several partitions, each with its own offsets
   /// For a read of the state: some keys may have no event before this position any more.
   Position complete_at = {};

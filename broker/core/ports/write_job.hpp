@@ -6,6 +6,7 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -116,7 +117,7 @@ struct WriteJob {
   [[nodiscard]] std::size_t bytes() const {
     if (const auto* events = std::get_if<wire::PublishView>(&request)) { return events->bytes().size(); }
     if (const auto* change = std::get_if<wire::TopicChange>(&request)) {
-      std::size_t bytes = kTopicChangeBytes + change->topic.size();
+      std::size_t bytes = kTopicChangeBytes + change->topic.size() + std::span(change->removal.events).size_bytes();
       for (const auto* texts : {&change->senders.id_from, &change->senders.keep}) {
         if (!texts->has_value()) { continue; }
         for (const std::string& text : **texts) { bytes += kSenderTextBytes + text.size(); }

@@ -5,6 +5,7 @@
 
 #include "broker/core/state/query/lost_deletes.hpp"
 #include "broker/core/tasks/lane.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
@@ -59,6 +60,7 @@ struct KeyReads::Search {
 KeyReads::~KeyReads() {
   for (Cached& cached : tables_) {
     for (auto& [end, done] : cached.waiting) { done(std::unexpected(ReadError::stopping)); }
+    for (auto& [end, done] : cached.waiting_for_next) { done(std::unexpected(ReadError::stopping)); }
   }
 }
 
@@ -137,7 +139,31 @@ void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits l
 
 // --- tables
 
+void KeyReads::applied(const DecodedEntry& entry) {
+  if (entry.topic() == nullptr) { return; }
+  for (const wire::TopicChange& change : entry.topic()->changes) {
+    if (change.action != wire::TopicAction::remove_events || change.removal.checks_keys) { continue; }
+    for (Cached& cached : tables_) {
+      const auto own = cached.selector.single_topic();
+      cached.is_stale =
+          cached.is_stale || (own ? values::whole_topic(*own) == change.topic : cached.selector.matches(change.topic));
+    }
+  }
+}
+
+void KeyReads::installed() {
+  for (Cached& cached : tables_) { cached.is_stale = cached.is_stale || state_.topics().has_holes(); }
+}
+
 void KeyReads::with_table(const Selector& selector, Position end, TableDone done) {
+  if (const auto known = places_.find(selector.text()); known != places_.end() && known->second->is_stale) {
+    // Beginning again at each removal could starve those who wait.
+    if (!known->second->waiting.empty()) {
+      known->second->waiting_for_next.emplace_back(end, std::move(done));
+      return;
+    }
+    forget(known->second);
+  }
   const auto [place, is_new] = places_.try_emplace(selector.text());
   if (is_new) { place->second = tables_.insert(tables_.begin(), Cached{.selector = selector}); }
   const Place cached = place->second;
@@ -165,6 +191,7 @@ void KeyReads::take(Place cached, const std::expected<ReadBatch, ReadError>& bat
     destroy_in_lane(disk_, std::exchange(cached->table, std::make_shared<KeyTable>()));
   } else if (!fits || !batch) {
     auto refused = std::exchange(cached->waiting, {});
+    for (auto& each : std::exchange(cached->waiting_for_next, {})) { refused.insert(std::move(each)); }
     if (!fits) { forget(cached); }
     for (auto& [end, done] : refused) { done(std::unexpected(batch ? ReadError::too_many_keys : batch.error())); }
     return;
@@ -178,6 +205,9 @@ void KeyReads::take(Place cached, const std::expected<ReadBatch, ReadError>& bat
   cached->was_used = cached->was_used || !reached.empty();
   if (!cached->waiting.empty()) {
     turns_.later(scope_.guard([this, cached] { fill(cached); }));
+  } else if (!cached->waiting_for_next.empty()) {
+    const Selector selector = cached->selector;
+    for (auto& [end, done] : std::exchange(cached->waiting_for_next, {})) { with_table(selector, end, std::move(done)); }
   }
   for (TableDone& done : reached) { done(table); }
 }

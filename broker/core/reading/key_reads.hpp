@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/reading/key_table.hpp"
@@ -32,6 +33,11 @@ class KeyReads {
   /// Requires a read of the state that has not reached its baseline. Events behind that are returned as they are.
   void read_state(const Selector& selector, ReadState from, ReadLimits limits, LogReader::BatchDone done);
 
+  /// Where a key's latest event is removed, the one before it counts again. Call this before anybody is answered.
+  void applied(const DecodedEntry& entry);
+  /// A snapshot may hide such removals.
+  void installed();
+
  private:
   using TablePtr = std::shared_ptr<const KeyTable>;
   using TableDone = std::move_only_function<void(std::expected<TablePtr, ReadError>)>;
@@ -43,6 +49,8 @@ class KeyReads {
     bool was_used = false;  ///< it may have keys whose events retention has removed since
     /// By the position that the table must reach. It is being filled while somebody waits.
     std::multimap<Position, TableDone> waiting = {};
+    bool is_stale = false;  ///< it may have a removed event, and serves only those who waited before that
+    std::vector<std::pair<Position, TableDone>> waiting_for_next = {};
   };
   using Place = std::list<Cached>::iterator;
   struct Search;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 #include "values/partition_name.hpp"
 
@@ -63,7 +64,8 @@ struct Listings::Measuring {
         packed_after(std::max(from, state.removed_to())),
         after(std::max(packed_after, shelf->last_position)),
         count(state, selector, after),
-        oldest(state, selector) {}
+        oldest(state, selector),
+        removed(count_removed(state, selector, packed_after)) {}
 
   /// False: not known yet.
   bool go_on(std::size_t& looks) {
@@ -82,6 +84,7 @@ struct Listings::Measuring {
   std::optional<std::uint64_t> events;
   RowSearch oldest;
   std::optional<std::uint64_t> oldest_ms;
+  std::uint64_t removed;  ///< both counts include them, and no worker will get them
 };
 
 /// The groups of one listing. They are measured one after the other: from the cursor, and then from the frontier.
@@ -89,14 +92,15 @@ struct Listings::GroupListing {
   /// Takes the result of `measuring`, and turns to the next count.
   void note() {
     GroupInfo& group = groups[measured];
+    const std::uint64_t events = *measuring->events - std::min(*measuring->events, measuring->removed);
     if (!has_lag) {
-      group.lag = *measuring->events;
-      group.oldest_ms = measuring->oldest_ms;
+      group.lag = events;
+      group.oldest_ms = events == 0 ? std::nullopt : measuring->oldest_ms;
     }
     has_lag = !has_lag && group.frontier > group.committed;
     if (!has_lag) {
       // Ranges still count what retention has removed.
-      group.unfinished = std::min(group.unfinished + *measuring->events, group.lag);
+      group.unfinished = std::min(group.unfinished + events, group.lag);
       ++measured;
     }
     measuring.reset();

@@ -50,6 +50,7 @@ class LogReader {
  private:
   struct Starting;
   struct RowTail;
+  struct CountBack;
   struct PageRead;
   struct IdRead;
   using PositionDone = std::move_only_function<void(const std::expected<Position, ReadError>&)>;
@@ -61,6 +62,9 @@ class LogReader {
   [[nodiscard]] ReadState start_at_offset(std::optional<TopicId> topic, Offset offset) const;
   /// Asks the packs or an entry if the start lies in them, and answers.
   void finish(Starting& starting, ReadStart start);
+  /// Returns Starting::done behind a step that corrects the start of the last events, if removed ones were counted.
+  [[nodiscard]] StartDone minding_removed(Starting& starting);
+  void count_back(const std::shared_ptr<CountBack>& search);
   void find_tail(const std::shared_ptr<RowTail>& tail);
   void begin_turn(std::shared_ptr<PageRead> read);
   /// The read then continues in a turn of its own.

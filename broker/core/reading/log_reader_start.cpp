@@ -6,6 +6,7 @@
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_page.hpp"
 #include "broker/core/state/query/loss_search.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 #include "values/partition_name.hpp"
 
@@ -39,7 +40,7 @@ struct LogReader::Starting {
   [[nodiscard]] bool look_for_holes(const LocalState& state, std::size_t& looks) {
     const bool needs_none = std::holds_alternative<FromCursor>(from) || std::holds_alternative<FromState>(from) ||
                             std::holds_alternative<FromLatest>(from) || state.packs().cleaned_to() == Position{};
-    const auto look = [&](TopicId topic) { meets_holes = meets_holes || state.topics()[topic].has_holes; };
+    const auto look = [&](TopicId topic) { meets_holes = meets_holes || state.topics()[topic].was_compacted(); };
     return needs_none || meets_holes || walk.go_on(state, selector, looks, look) || meets_holes;
   }
 };
@@ -53,6 +54,15 @@ struct LogReader::RowTail {
   std::uint64_t count = 0;
   PositionDone done;
   std::deque<Position> last = {};
+};
+
+/// A search for the last events that reads backward. The indexes of the log and of packs count removed events too.
+struct LogReader::CountBack {
+  Selector selector;
+  std::uint64_t missing = 0;
+  ReadStart start;
+  StartDone done;
+  ReadState from = {.after = start.last_position, .direction = Direction::backward};
 };
 
 void LogReader::start(Selector selector, From from, const std::string& epoch, StartDone done) {
@@ -91,6 +101,7 @@ bool LogReader::go_on(Starting& starting, std::size_t looks) {
     const auto found = starting.last->go_on(looks);
     if (!found) { return false; }
     starting.last_start = *found;
+    if (!state_.tables().removed_events.empty()) { starting.done = minding_removed(starting); }
   }
   finish(starting, started(starting));
   return true;
@@ -139,6 +150,33 @@ void LogReader::finish(Starting& starting, ReadStart start) {
   } else {
     packs_.position_of(std::string(*name), at->offset, std::move(begin_at));
   }
+}
+
+LogReader::StartDone LogReader::minding_removed(Starting& starting) {
+  // If the events begin within a row, all of that row was counted.
+  const Position row = starting.last_start.of_row > 0 ? starting.last_start.after : Position{kNumberLimit};
+  return [this, selector = starting.selector, count = std::get<FromLast>(starting.from).count, row,
+          done = std::move(starting.done)](std::expected<ReadStart, StartError> start) mutable {
+    // A start never comes once this reader is gone.
+    const Position after = start ? std::min(row, start->state.after) : Position{};
+    if (!start || count == 0 || start->state.after == Position{} || !may_have_removed(state_, selector, after)) {
+      return done(std::move(start));
+    }
+    count_back(std::make_shared<CountBack>(std::move(selector), count, *std::move(start), std::move(done)));
+  };
+}
+
+void LogReader::count_back(const std::shared_ptr<CountBack>& search) {
+  ReadLimits limits;
+  limits.events_max = std::min<std::uint64_t>(limits.events_max, search->missing);
+  read(search->selector, search->from, limits, [this, search](const std::expected<ReadBatch, ReadError>& batch) {
+    if (!batch) { return search->done(std::unexpected(start_error_of(batch.error()))); }
+    if (!batch->events.empty()) { search->start.state.after = batch->events.back().position.prev(); }
+    search->missing -= batch->events.size();
+    search->from = batch->next;
+    if (search->missing == 0 || batch->up_to_date) { return search->done(std::move(search->start)); }
+    turns_.later(scope_.guard([this, search] { count_back(search); }));
+  });
 }
 
 void LogReader::find_tail(const std::shared_ptr<RowTail>& tail) {

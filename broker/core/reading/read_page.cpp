@@ -2,12 +2,13 @@
 
 #include <utility>
 
+#include "broker/core/state/query/removed_search.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// Whether the selector names one topic, which is or was compacted.
+/// Whether the selector names one topic, which may lack offsets.
 [[nodiscard]] bool names_topic_with_holes(const Topics& topics, const Selector& selector) {
   const auto name = topics.has_holes() ? selector.single_topic() : std::nullopt;
   const auto topic = name ? topics.find(*name) : std::nullopt;
@@ -70,6 +71,11 @@ bool ReadPage::is_unwanted(const ReadEvent& event) const {
          state_.local_packs().is_compacted(event.position);
 }
 
+void ReadPage::search_removed() {
+  removed_digest_ = state_.tables().removed_events.digest();
+  may_meet_removed_ = may_have_removed(state_, selector_);
+}
+
 void ReadPage::note_gap(RemovedRange gap) {
   if (!is_empty()) { return; }
   batch_.next.known_losses.to = std::max(next().known_losses.to, gap.to);
@@ -95,7 +101,9 @@ ReadBatch ReadPage::finish() {
   batch_.dates_losses = state_.dates_losses();
   batch_.has_holes = names_topic_with_holes(state_.topics(), selector_);
   batch_.spans_partitions = selector_.single_topic() && !state_.topics().names_partitions(selector_);
-  if (next().baseline.is_state) { batch_.complete_at = state_.packs().replaced_to(); }
+  if (next().baseline.is_state) {
+    batch_.complete_at = std::max(state_.packs().replaced_to(), state_.tables().removed_events.replaced_to());
+  }
   return std::move(batch_);
 }
 

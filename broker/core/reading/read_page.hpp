@@ -43,11 +43,12 @@ class ReadPage {
   [[nodiscard]] bool ends_before(std::size_t count, std::size_t bytes) const;
   /// About so many events will be added.
   void expect(std::size_t count);
-  /// Adds a matching event, unless it is compacted or below the reader's floors.
+  /// Adds a matching event, unless it is removed, compacted or below the reader's floors.
   void add(ReadEvent&& event) {
     const bool may_be_unwanted = event.offset < next().offset_floor || event.time_ms < next().time_floor_ms ||
                                  state_.local_packs().has_compacted();
     if (may_be_unwanted && is_unwanted(event)) { return; }
+    if (may_meet_removed() && state_.tables().removed_events.contains(event.position)) { return; }
     bytes_ += event.body_bytes;
     batch_.events.push_back(std::move(event));
   }
@@ -65,6 +66,12 @@ class ReadPage {
 
  private:
   [[nodiscard]] bool is_unwanted(const ReadEvent& event) const;
+  /// Removals from other topics cost a reader one search, and no look-up for each event.
+  [[nodiscard]] bool may_meet_removed() {
+    if (removed_digest_ != state_.tables().removed_events.digest()) { search_removed(); }
+    return may_meet_removed_;
+  }
+  void search_removed();
   void know_losses_so_far();
 
   const LocalState& state_;
@@ -72,6 +79,8 @@ class ReadPage {
   ReadLimits limits_;
   ReadBatch batch_;
   std::size_t bytes_ = 0;  ///< of the bodies
+  bool may_meet_removed_ = false;
+  std::uint64_t removed_digest_ = 0;  ///< of the table for which that holds
 };
 
 }  // namespace weir::broker

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/event_removal.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/apply/idle_rows.hpp"
 #include "broker/core/state/apply/kafka_commits.hpp"
@@ -155,6 +156,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
   }
   if (asked.action == wire::TopicAction::erase_key) { return erase_key(scope(), asked); }
+  if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked); }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
     tables_.senders.take(tables_.topics.defaults());
@@ -348,6 +350,7 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
       // After a cut, only some members would have the rows that say what goes.
       tables_.topics.raise_floor(*topic, std::min(floor.first_offset, events().next_offset(*topic)), applied_index_);
     }
+    if (topic) { tables_.removed_events.drop_before(*topic, tables_.topics[*topic].first_offset); }
   }
   if (level() >= wire::Level::lost_envelopes && std::ranges::any_of(entry.floors, has_envelopes, &wire::Floor::topic)) {
     drop_lost_envelopes(scope());

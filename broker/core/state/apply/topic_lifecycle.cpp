@@ -98,6 +98,14 @@ void drop_header_sizes(const EndingTopic& topic) {
 }
 constexpr Lifecycle kHeaderSizesLifecycle = goes_with_topic(drop_header_sizes);
 
+void drop_removed_events(const EndingTopic& topic) {
+  if (topic.tables.removed_events.empty()) { return; }
+  for (const TopicId each : partitions_of(topic)) {
+    topic.tables.removed_events.drop_before(each, Offset{kNumberLimit});
+  }
+}
+constexpr Lifecycle kRemovedEventsLifecycle = goes_with_topic(drop_removed_events);
+
 // --- groups
 
 void drop_replays_of_old_levels(const EndingTopic& topic) {

@@ -15,6 +15,7 @@
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/core/state/tables/topics/header_sizes.hpp"
 #include "broker/core/state/tables/topics/key_deletes.hpp"
+#include "broker/core/state/tables/topics/removed_events.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "broker/core/state/tables/transactions/transaction_tables.hpp"

@@ -36,3 +36,4 @@ WEIR_TABLE(DeletedKeys, deleted_keys, table<&Tables::deleted_keys>(kVersionOfLev
 WEIR_TABLE(HeaderSizes, header_sizes, table<&Tables::header_sizes>(kVersionOfLevel7, 37), kHeaderSizesLifecycle)
 WEIR_TABLE(ErasedKeys, erased_keys, table<&Tables::erased_keys>(kVersionOfLevel7, 38), kErasedKeysLifecycle)
 WEIR_TABLE(LeapTable, leaps, table<&Tables::leaps>(kVersionOfLevel8, 39), kUnaffected)
+WEIR_TABLE(RemovedEvents, removed_events, table<&Tables::removed_events>(kVersionOfLevel8, 40), kRemovedEventsLifecycle)

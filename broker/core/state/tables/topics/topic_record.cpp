@@ -52,6 +52,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   if (settings.keeps_copied_ids) { row.add_keeps_copied_ids(*settings.keeps_copied_ids); }
   row.add_inherited(topic.inherited);
   row.add_has_holes(topic.has_holes);
+  row.add_has_only_removals(topic.has_only_removals);
   row.add_removed(topic.removed);
   row.add_closed(topic.closed);
   row.add_expired(topic.expired);
@@ -97,6 +98,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   topic.partitions = row->partitions();
   topic.inherited = row->inherited();
   topic.has_holes = row->has_holes();
+  topic.has_only_removals = row->has_only_removals();
   topic.removed = row->removed();
   topic.closed = row->closed();
   topic.expired = row->expired();

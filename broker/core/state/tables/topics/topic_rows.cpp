@@ -10,6 +10,7 @@ namespace {
 constexpr unsigned kVarintBits = 7;
 constexpr unsigned kVarintGoesOn = 1U << kVarintBits;
 constexpr unsigned kShrunkHasHoles = 8;
+constexpr unsigned kShrunkHasOnlyRemovals = 16;
 
 void append_varint(std::string& out, std::uint64_t number) {
   for (; number >= kVarintGoesOn; number >>= kVarintBits) { out += static_cast<char>(number | kVarintGoesOn); }
@@ -60,7 +61,7 @@ Topic& TopicRows::change(TopicId topic) {
 void TopicRows::shrink(TopicId topic) {
   Topic row = (*this)[topic];
   std::string numbers;
-  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0));
+  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0) | (row.has_only_removals ? kShrunkHasOnlyRemovals : 0));
   for (const std::uint64_t* const number : lasting_numbers(row)) { append_varint(numbers, *number); }
   append_varint(numbers, row.settings.expire_ms.value_or(0));
   store(topic, row.name, numbers);
@@ -84,6 +85,7 @@ Topic TopicRows::unpack(TopicId topic) const {
   const std::uint64_t flags = take_varint(next);
   row.set_end_flags(flags);
   row.has_holes = (flags & kShrunkHasHoles) != 0;
+  row.has_only_removals = (flags & kShrunkHasOnlyRemovals) != 0;
   for (std::uint64_t* const number : lasting_numbers(row)) { *number = take_varint(next); }
   if (const std::uint64_t expire_ms = take_varint(next)) { row.settings.expire_ms = expire_ms; }
   return row;

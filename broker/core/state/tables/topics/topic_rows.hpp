@@ -31,7 +31,8 @@ struct Topic {
   wire::TopicSettings settings = {};  ///< in force: its own, and those from defaults
   bool removed = false;
   std::uint8_t inherited = 0;      ///< a bit for each of settings.all() that is not its own
-  bool has_holes = false;          ///< it is or was compacted, so offsets may be missing
+  bool has_holes = false;          ///< offsets may be missing: it is or was compacted, or single events were removed
+  bool has_only_removals = false;  ///< it has holes, but was never compacted
   std::uint16_t partitions = 1;    ///< a later partition is a Topic of its own from its first event on, and says 1
   raft::Index claims_before = {};  ///< ids that were claimed by entries before this one went with the topic
   raft::Index forever_from = {};   ///< ids that entries from this one on stored are remembered forever; 0 = none are
@@ -66,6 +67,7 @@ struct Topic {
   /// What quotas add to `bytes`, which still count the events that compaction has removed.
   std::int64_t usage_correction = 0;
 
+  [[nodiscard]] bool was_compacted() const { return has_holes && !has_only_removals; }
   /// `closed`, `expired` and `pinned` as bits.
   [[nodiscard]] unsigned end_flags() const { return (closed ? 1U : 0U) | (expired ? 2U : 0U) | (pinned ? 4U : 0U); }
   void set_end_flags(std::uint64_t flags) {

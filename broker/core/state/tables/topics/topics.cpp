@@ -333,6 +333,7 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   amended.settings = settings;
   amended.inherited = inherited_of(own.all(), settings.all());
   amended.has_holes = amended.has_holes || settings.compact == true;
+  amended.has_only_removals = amended.has_only_removals && settings.compact != true;
   if (amended.outlived != 0 && !ids_outlive_events(amended)) { amended.outlived = 0; }
   if (amended.removed || presence != Presence::live) { amended.used_ms = 0; }
   const bool is_dated = when.index >= rows_from_;
@@ -446,6 +447,13 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
   raised.removed_to = floor.removed_to;
   raised.dates.removed_at = index;
   list_losses(topic);
+}
+
+void Topics::note_hole(TopicId id) {
+  if (rows_[id].has_holes) { return; }
+  before_change(id);
+  Topic& topic = rows_.change(id);
+  topic.has_holes = topic.has_only_removals = has_holes_ = true;
 }
 
 void Topics::correct_usage(const wire::Recount& recount, raft::Index surveyed_at) {

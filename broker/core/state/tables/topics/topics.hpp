@@ -195,6 +195,8 @@ class Topics {
   /// Gives topics the defaults that change() has set for their patterns. Calls `forever_ended` for each that no longer
   /// remembers ids forever. False: `looks` did not suffice.
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
+  /// A single event of this partition was removed.
+  void note_hole(TopicId id);
   /// Compaction has removed the tombstone of a deleted key.
   void lose_tombstone(TopicId topic, Position position, raft::Index index);
   /// Sets Topic::usage_correction to what a survey has found that began at this entry.

@@ -1,0 +1,58 @@
+#include "broker/core/state/query/removed_search.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <vector>
+
+#include "broker/core/state/query/topic_search.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// So many names are compared in about ten microseconds.
+constexpr std::size_t kRemovedTopicsSeenMax = 256;
+
+struct MatchingRemovals {
+  std::vector<const std::set<Position>*> topics;
+  bool is_complete = true;
+};
+
+/// Goes along the topics that have removed events if they are few, and otherwise along those that match.
+[[nodiscard]] MatchingRemovals matching_removals(const StateView& state, const Selector& selector) {
+  const RemovedEvents::ByTopic& by_topic = state.tables().removed_events.by_topic();
+  MatchingRemovals found;
+  if (by_topic.size() <= (selector.names_topics() ? 1 : kRemovedTopicsSeenMax)) {
+    for (const auto& [topic, positions] : by_topic) {
+      if (selector.matches(state.topics()[topic].name)) { found.topics.push_back(&positions); }
+    }
+    return found;
+  }
+  std::size_t looks = kRemovedTopicsSeenMax;
+  found.is_complete = TopicWalk().go_on(state, selector, looks, [&](TopicId topic) {
+    if (const auto own = by_topic.find(topic); own != by_topic.end()) { found.topics.push_back(&own->second); }
+  });
+  return found;
+}
+
+}  // namespace
+
+bool may_have_removed(const StateView& state, const Selector& selector, Position after) {
+  const RemovedEvents::Rows& rows = state.tables().removed_events.rows();
+  if (rows.empty() || rows.rbegin()->first <= after) { return false; }
+  const MatchingRemovals found = matching_removals(state, selector);
+  return !found.is_complete ||
+         std::ranges::any_of(found.topics, [after](const auto* positions) { return *positions->rbegin() > after; });
+}
+
+std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after) {
+  std::uint64_t count = 0;
+  for (const auto* const positions : matching_removals(state, selector).topics) {
+    count += after < *positions->begin()
+                 ? positions->size()
+                 : static_cast<std::size_t>(std::distance(positions->upper_bound(after), positions->end()));
+  }
+  return count;
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,17 @@
+// Which removed events concern a reader. The answers take a bounded time, however many such events other topics have.
+// Runs on the core strand.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/core/ports/reading.hpp"
+#include "broker/core/state/query/state_view.hpp"
+
+namespace weir::broker {
+
+/// False: no matching event after this position is in RemovedEvents.
+[[nodiscard]] bool may_have_removed(const StateView& state, const Selector& selector, Position after = {});
+/// How many such events there are. It may be too few if hundreds of topics match, and hundreds have removed events.
+[[nodiscard]] std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after);
+
+}  // namespace weir::broker

@@ -1,0 +1,127 @@
+#include "broker/core/state/tables/topics/removed_events.hpp"
+
+#include <array>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/core/state/saving/schema_row.hpp"
+#include "values/checksum.hpp"
+#include "values/little_endian.hpp"
+
+namespace weir::broker {
+namespace {
+
+/// Copying so much takes about as long as encoding a row of another table.
+constexpr std::size_t kCopiedBytesPerLook = 512;
+
+}  // namespace
+
+wire::PositionSet RemovedEvents::within(Position after, Position last) const {
+  std::vector<Position> positions;
+  for (auto row = rows_.upper_bound(after); row != rows_.end() && row->first <= last; ++row) {
+    positions.push_back(row->first);
+  }
+  return wire::PositionSet(std::move(positions));
+}
+
+void RemovedEvents::toggle(Position position, Row row) {
+  const std::array numbers{position.value, row.offset.value, row.topic.value};
+  std::array<char, sizeof numbers> bytes;
+  for (std::size_t i = 0; i < numbers.size(); ++i) { little_endian::store(&bytes[i * sizeof numbers[i]], numbers[i]); }
+  digest_ ^= xxh3(std::string_view(bytes.data(), bytes.size()));
+  is_saved_ = false;
+}
+
+void RemovedEvents::add(Position position, Row row) {
+  rows_.emplace_hint(rows_.end(), position, row);
+  std::set<Position>& own = by_topic_[row.topic];
+  own.insert(own.end(), position);
+  toggle(position, row);
+}
+
+void RemovedEvents::note_replaced_to(Position position) {
+  replaced_to_ = position;
+  is_saved_ = false;
+}
+
+void RemovedEvents::erase(Position position) {
+  const auto row = rows_.find(position);
+  if (row == rows_.end()) { return; }
+  const auto own = by_topic_.find(row->second.topic);
+  own->second.erase(position);
+  if (own->second.empty()) { by_topic_.erase(own); }
+  toggle(position, row->second);
+  rows_.erase(row);
+}
+
+/// A compaction names far more positions than there are rows, so this goes along the rows.
+void RemovedEvents::erase(const wire::PositionSet& positions) {
+  if (positions.empty()) { return; }
+  constexpr std::uint64_t kWordBits = 64;
+  const Position end{(positions.words().back().number + 1) * kWordBits};
+  auto row = rows_.lower_bound(Position{positions.words().front().number * kWordBits});
+  while (row != rows_.end() && row->first < end) {
+    if (const Position position = (row++)->first; positions.contains(position)) { erase(position); }
+  }
+}
+
+void RemovedEvents::erase_within(Position after, Position last) {
+  for (auto row = rows_.upper_bound(after); row != rows_.end() && row->first <= last;) { erase((row++)->first); }
+}
+
+void RemovedEvents::drop_before(TopicId topic, Offset floor) {
+  for (auto own = by_topic_.find(topic); own != by_topic_.end(); own = by_topic_.find(topic)) {
+    const Position oldest = *own->second.begin();
+    if (rows_.at(oldest).offset >= floor) { return; }
+    erase(oldest);
+  }
+}
+
+// --- checkpoints
+
+void RemovedEvents::save(ImageWriter& image) const {
+  std::vector<std::uint64_t> positions(rows_.size());
+  std::vector<std::uint64_t> offsets(rows_.size());
+  std::vector<std::uint32_t> topics(rows_.size());
+  for (std::size_t i = 0; const auto& [position, row] : rows_) {
+    positions[i] = position.value;
+    offsets[i] = row.offset.value;
+    topics[i++] = static_cast<std::uint32_t>(row.topic.value);
+  }
+  RowWriter writer;
+  writer.finish(schema::CreateRemovedEventsDirect(writer.builder(), &positions, &offsets, &topics, replaced_to_.value),
+                image);
+}
+
+void RemovedEvents::begin_saving() {
+  written_bytes_ = 0;
+  if (std::exchange(is_saved_, true)) { return; }
+  ImageWriter image;
+  save(image);
+  saved_ = std::string(image.content());
+}
+
+bool RemovedEvents::go_on_saving(std::size_t& looks, ImageWriter& image) {
+  for (; written_bytes_ < saved_.size() && looks > 0; --looks, written_bytes_ += kCopiedBytesPerLook) {
+    image.text(std::string_view(saved_).substr(written_bytes_, kCopiedBytesPerLook));
+  }
+  return written_bytes_ >= saved_.size();
+}
+
+bool RemovedEvents::restore(ImageReader& image) {
+  RowReader reader;
+  const auto* const row = reader.read<schema::RemovedEvents>(image);
+  if (row == nullptr) { return false; }
+  const flatbuffers::uoffset_t count = row->positions()->size();
+  if (row->offsets()->size() != count || row->topics()->size() != count) { return false; }
+  for (flatbuffers::uoffset_t i = 0; i < count; ++i) {
+    const Position position{row->positions()->Get(i)};
+    if (!rows_.empty() && position <= rows_.rbegin()->first) { return false; }
+    add(position, {.topic = TopicId{row->topics()->Get(i)}, .offset = Offset{row->offsets()->Get(i)}});
+  }
+  replaced_to_ = Position{row->replaced_to()};
+  return true;
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,70 @@
+// The single events that were removed, and are still in the log or in a pack (docs/design/state.md#removing-events).
+// Runs on the core strand. Deterministic.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/tables/topics/event_index.hpp"
+#include "wire/position_set.hpp"
+
+namespace weir::broker {
+
+/// They take 11 MiB of memory, and 2 MB of a checkpoint.
+inline constexpr std::size_t kRemovedEventsMax = 100'000;
+
+class RemovedEvents {
+ public:
+  struct Row {
+    TopicId topic;  ///< of its partition
+    Offset offset;
+  };
+  using Rows = std::map<Position, Row>;
+  /// No set is empty.
+  using ByTopic = std::map<TopicId, std::set<Position>>;
+
+  [[nodiscard]] const Rows& rows() const { return rows_; }
+  [[nodiscard]] const ByTopic& by_topic() const { return by_topic_; }
+  [[nodiscard]] bool empty() const { return rows_.empty(); }
+  [[nodiscard]] bool contains(Position position) const { return rows_.contains(position); }
+  /// Those in (after, last].
+  [[nodiscard]] wire::PositionSet within(Position after, Position last) const;
+  /// Every event that was removed from a compacted topic had been replaced up to here.
+  [[nodiscard]] Position replaced_to() const { return replaced_to_; }
+
+  /// Requires a position that it does not contain.
+  void add(Position position, Row row);
+  void note_replaced_to(Position position);
+  // --- These pass over positions that it does not contain.
+  void erase(Position position);
+  void erase(const wire::PositionSet& positions);
+  void erase_within(Position after, Position last);
+  /// The floor of this partition has risen.
+  void drop_before(TopicId topic, Offset floor);
+
+  // --- as in SavedTable. The table is one row of the schema, which is encoded again only after a change.
+  [[nodiscard]] std::uint64_t digest() const { return digest_; }
+  void save(ImageWriter& image) const;
+  void begin_saving();
+  [[nodiscard]] std::size_t saved_bytes() const { return saved_.size(); }
+  [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image);
+  [[nodiscard]] bool restore(ImageReader& image);
+
+ private:
+  /// Adds the row to the digest, or takes it out.
+  void toggle(Position position, Row row);
+
+  Rows rows_;
+  ByTopic by_topic_;
+  Position replaced_to_;
+  std::uint64_t digest_ = 0;
+  std::string saved_;  ///< what save() wrote at the last begin_saving()
+  bool is_saved_ = false;
+  std::size_t written_bytes_ = 0;  ///< of saved_
+};
+
+}  // namespace weir::broker
