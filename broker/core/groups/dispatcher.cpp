@@ -37,6 +37,30 @@ constexpr std::uint32_t kRoundTimeoutMs = 5'000;
   return true;
 }
 
+/// Whether as many events were removed from its stretch as the range has, among them its last. Some may be of other
+/// lanes, so this is no proof that it is empty.
+[[nodiscard]] bool seems_removed(const GroupRange& range, const RemovedEvents::Rows& removed) {
+  auto row = removed.find(range.to);
+  if (row == removed.end()) { return false; }
+  std::uint64_t count = 1;
+  while (count < range.events() && row != removed.begin() && (--row)->first > range.from) { ++count; }
+  return count == range.events();
+}
+
+/// A removed event must not hold up its lane for the delay of its nack. Once it is due, a claim finds its range empty.
+[[nodiscard]] std::vector<wire::GroupChange> retries_of_removed(const StateView& state, const std::string& name,
+                                                                const Group& group, std::uint64_t now_ms) {
+  std::vector<wire::GroupChange> retries;
+  const RemovedEvents& removed = state.tables().removed_events;
+  if (removed.empty() || !group.is_ordered()) { return retries; }
+  for (const auto& [key, head] : group.ranges.due()) {
+    if (!head->was_given_back() || key.first <= now_ms || !seems_removed(*head, removed.rows())) { continue; }
+    retries.push_back({.group = name, .action = wire::GroupAction::retry, .to = head->to, .order = group.order});
+    retries.back().parts = {{.lane = head->lane, .count = 1, .from = head->from, .to = head->to}};
+  }
+  return retries;
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(const StateView& state, const Replica& replica, Reads& reads, Turns& turns,
@@ -181,12 +205,16 @@ void Dispatcher::begin(const DeskPtr& desk) {
   Groups::Now now = state_.now();
   now.time_ms = now_ms();
   desk->turn = desk->turn == ClaimPlan::Turn::retries ? ClaimPlan::Turn::new_events : ClaimPlan::Turn::retries;
-  read(
+  const auto round =
       std::make_shared<Round>(Round{.desk = desk,
                                     .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
                                     .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
                                     .last_want = last_want_,
-                                    .generation = group->generation}));
+                                    .generation = group->generation});
+  std::vector<wire::GroupChange> retries = retries_of_removed(state_, desk->group, *group, now.time_ms);
+  if (retries.empty()) { return read(round); }
+  round->writes = retries.size();
+  for (wire::GroupChange& retry : retries) { propose(round, std::move(retry)); }
 }
 
 void Dispatcher::read(const RoundPtr& round) {
@@ -219,12 +247,16 @@ void Dispatcher::propose(const RoundPtr& round) {
   round->writes = claims.size() + (queue ? 1 : 0);
   if (queue) {
     queue->group = desk.group;
-    hooks_.write(*std::move(queue), kRoundTimeoutMs, scope().guard([this, round](const wire::Outcome& outcome) {
-      round->was_refused = round->was_refused || std::holds_alternative<wire::Refused>(outcome);
-      written(round);
-    }));
+    propose(round, *std::move(queue));
   }
   for (std::size_t i = 0; i < claims.size(); ++i) { propose(round, std::move(served[i]), std::move(claims[i])); }
+}
+
+void Dispatcher::propose(const RoundPtr& round, wire::GroupChange change) {
+  hooks_.write(std::move(change), kRoundTimeoutMs, scope().guard([this, round](const wire::Outcome& outcome) {
+    round->was_refused = round->was_refused || std::holds_alternative<wire::Refused>(outcome);
+    written(round);
+  }));
 }
 
 void Dispatcher::propose(const RoundPtr& round, WaitingWant want, ClaimPlan::Claim claim) {

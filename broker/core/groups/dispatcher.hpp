@@ -87,6 +87,8 @@ class Dispatcher : public Task {
   void begin(const DeskPtr& desk);
   void read(const RoundPtr& round);
   void propose(const RoundPtr& round);
+  /// A change that no want stands behind.
+  void propose(const RoundPtr& round, wire::GroupChange change);
   void propose(const RoundPtr& round, WaitingWant want, ClaimPlan::Claim claim);
   void claimed(const RoundPtr& round, WaitingWant want, std::vector<wire::GroupPart> parts, wire::Outcome outcome);
   /// One of its writes is answered.

@@ -109,6 +109,19 @@ asio::awaitable<Claimed> read_claimed(const Claim& claim, wire::GroupChanged lea
   co_return std::nullopt;
 }
 
+/// Commits a lease whose events were all removed or compacted, unless a worker must see a gap. False: it stays.
+asio::awaitable<bool> skip_if_empty(const Claim& claim, const Claimed& claimed) {
+  if (!claimed || !*claimed || !(*claimed)->range.events.empty() || (*claimed)->range.gap) { co_return false; }
+  const wire::GroupChange commit{.group = claim.group(),
+                                 .action = wire::GroupAction::commit,
+                                 .to = (*claimed)->range.to,
+                                 .lease = (*claimed)->lease.lease};
+  const WriteOptions options{.timeout_ms = claim.asked.timeout_ms};
+  const wire::Outcome outcome =
+      co_await result_of(*claim.claimant.session, &ClientSession::write_for_claim, commit, options);
+  co_return !std::holds_alternative<wire::Refused>(outcome);
+}
+
 asio::awaitable<Claimed> serve_claim(const Claim& claim) {
   bool has_caught_up = false;
   while (!claim.is_abandoned()) {
@@ -116,6 +129,8 @@ asio::awaitable<Claimed> serve_claim(const Claim& claim) {
     if (auto* const changed = std::get_if<wire::GroupChanged>(&outcome)) {
       if (changed->handed_out) {
         Claimed claimed = co_await read_claimed(claim, std::move(*changed));
+        const bool is_skipped = co_await skip_if_empty(claim, claimed);
+        if (is_skipped) { continue; }
         co_return claimed;
       }
       if (changed->what == wire::GroupWhat::withdrawn || SteadyClock::now() >= claim.wait_until) { break; }
