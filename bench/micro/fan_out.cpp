@@ -50,11 +50,10 @@ BENCHMARK(encode_ws_json)->Arg(1)->Arg(1000);
 
 void encode_ws_bin(benchmark::State& state) {
   const auto events = read_events_of(static_cast<std::size_t>(state.range(0)));
-  const broker::http::ReadQuery plan = plan_of_topic();
   std::string out;
   for (auto _ : state) {
     out.clear();
-    broker::http::append_event_frames(out, 1, events, plan);
+    broker::http::append_event_frames(out, 1, events);
   }
   report(state, events.size(), out.size());
 }

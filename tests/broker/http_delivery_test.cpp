@@ -84,15 +84,26 @@ TEST(BinaryFrames, ALargeEventIsNotSentToAReaderOfTheSmallOnesBesideIt) {
       {.entry = entry, .ordinal = 0, .body_bytes = 1, .offset = Offset{0}, .position = Position{1}},
       {.entry = entry, .ordinal = 1, .body_bytes = 1, .offset = Offset{1}, .position = Position{2}},
   };
-  ReadPlan plan = websocket_plan({});
-  plan.selector = parse_selector({"t"}).value();
   std::string small;
-  append_event_frames(small, 1, events, plan);
+  append_event_frames(small, 1, events);
   EXPECT_LT(small.size(), kLarge);
   events.push_back({.entry = entry, .ordinal = 2, .body_bytes = kLarge, .offset = Offset{2}, .position = Position{3}});
   std::string all;
-  append_event_frames(all, 1, events, plan);
+  append_event_frames(all, 1, events);
   EXPECT_GT(all.size(), kLarge);
+}
+
+TEST(BinaryFrames, HaveNoEventOfTheEntryThatIsNotDelivered) {
+  const auto entry = std::make_shared<const wire::PublishView>(
+      test::view_of({.events = {{.body = "first"}, {.body = "secret"}, {.body = "third"}}}));
+  const std::vector<ReadEvent> events{
+      {.entry = entry, .ordinal = 0, .body_bytes = 5, .offset = Offset{0}, .position = Position{1}},
+      {.entry = entry, .ordinal = 2, .body_bytes = 5, .offset = Offset{2}, .position = Position{3}},
+  };
+  std::string frames;
+  append_event_frames(frames, 1, events);
+  EXPECT_TRUE(frames.contains("first") && frames.contains("third"));
+  EXPECT_FALSE(frames.contains("secret"));
 }
 
 }  // namespace

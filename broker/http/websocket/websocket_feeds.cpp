@@ -175,7 +175,7 @@ std::string_view WebSocket::encode(const Feed& feed, std::span<const ReadEvent> 
   // A cursor with a context is this reader's own.
   const bool is_shared = feed.is_live() && shape.context == CursorContext{};
   if (negotiated_.subprotocol == Subprotocol::bin) {
-    append_event_frames(buffer, feed.sid(), events, subscription.delivery().plan());
+    append_event_frames(buffer, feed.sid(), events);
   } else if (cloud_ || negotiated_.packing != Packing::none) {
     std::string message;
     for (const ReadEvent& event : events) {

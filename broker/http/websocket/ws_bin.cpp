@@ -47,11 +47,6 @@ std::expected<void, Failure> check_request(const wire::PublishView& request, con
   return {};
 }
 
-bool may_see_all(const wire::PublishView& entry, const ReadScope& plan) {
-  return !plan.filter &&
-         std::ranges::all_of(entry.topics(), [&plan](std::string_view topic) { return plan.selector->matches(topic); });
-}
-
 /// Copies the delivered events into an entry of their own.
 wire::PublishView copy_out(std::span<const ReadEvent> events) {
   const ReadEvent& first = events.front();
@@ -79,20 +74,19 @@ std::size_t copied_bytes(std::span<const ReadEvent> events) {
   return bytes;
 }
 
-/// True if a reader that gets these events of an entry gets most of it: half of the events, and not a few small ones
-/// beside large ones that are not for it.
-bool is_most(std::span<const ReadEvent> events) {
+/// Only then may the entry be sent as it is. Any other event of it may be removed, or be the duplicate of one that is.
+bool is_whole_entry(std::span<const ReadEvent> events) {
   const wire::PublishView& entry = *events.front().entry;
-  return entry.time_ms() == events.front().time_ms && 2 * events.size() >= entry.event_count() &&
+  return entry.time_ms() == events.front().time_ms && events.size() == entry.event_count() &&
          entry.bytes().size() <= 2 * copied_bytes(events) + kAroundEntry;
 }
 
-void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadScope& plan) {
+void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events) {
   const wire::PublishView& entry = *events.front().entry;
   std::vector<wire::PlacedEvent> placed;
   placed.reserve(events.size());
   for (const ReadEvent& event : events) { placed.push_back({event.ordinal, event.offset, event.position}); }
-  if (is_most(events) && may_see_all(entry, plan)) {
+  if (is_whole_entry(events)) {
     wire::append_events(out, wire::events_message(sid, entry, placed));
     return;
   }
@@ -146,13 +140,12 @@ BinAnswer answer_of(const wire::PublishMessage& message, const wire::Outcome& ou
   return answer;
 }
 
-void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events,
-                         const ReadScope& plan) {
+void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events) {
   out.reserve(out.size() + event_frames_bytes(events));
   while (!events.empty()) {
     const std::span<const ReadEvent> part = first_entry(events);
-    append_frame(out, FrameKind::binary, is_most(part) ? part.front().entry->bytes().size() : copied_bytes(part),
-                 [&](std::string& payload) { append_entry(payload, sid, part, plan); });
+    append_frame(out, FrameKind::binary, is_whole_entry(part) ? part.front().entry->bytes().size() : copied_bytes(part),
+                 [&](std::string& payload) { append_entry(payload, sid, part); });
     events = events.subspan(part.size());
   }
 }
@@ -161,7 +154,7 @@ std::size_t event_frames_bytes(std::span<const ReadEvent> events) {
   std::size_t bytes = 0;
   while (!events.empty()) {
     const std::span<const ReadEvent> part = first_entry(events);
-    bytes += kAroundEntry + (is_most(part) ? part.front().entry->bytes().size() : copied_bytes(part));
+    bytes += kAroundEntry + (is_whole_entry(part) ? part.front().entry->bytes().size() : copied_bytes(part));
     events = events.subspan(part.size());
   }
   return bytes;

@@ -34,9 +34,9 @@ struct BinAnswer {
 };
 [[nodiscard]] BinAnswer answer_of(const wire::PublishMessage& message, const wire::Outcome& outcome);
 
-/// Appends one message for each log entry, each in a frame. An entry is sent as it is stored if the reader may see all
-/// of it and gets at least half; otherwise the reader's events are copied out.
-void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const ReadScope& plan);
+/// Appends one message for each log entry, each in a frame. An entry is sent as it is stored if the reader gets all
+/// its events; otherwise the reader's events are copied out.
+void append_event_frames(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events);
 /// About as many bytes as append_event_frames() appends for these events, or more.
 [[nodiscard]] std::size_t event_frames_bytes(std::span<const ReadEvent> events);
 
