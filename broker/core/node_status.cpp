@@ -183,6 +183,7 @@ Counters Node::counters() const {
   counters.tables.topics = parts_->state.topics().live_count();
   counters.tables.removed_topics = parts_->state.topics().removed_count();
   counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
+  counters.tables.removed_events = parts_->state.tables().removed_events.rows().size();
   counters.tables.timed_keys = parts_->state.tables().key_timers.queue().size();
   counters.held_keys = parts_->chores.holds.count();
   counters.ttl_checks = parts_->chores.expiry.visits();

@@ -1,7 +1,9 @@
 #include "broker/http/request_audit.hpp"
 
+#include <ranges>
 #include <string>
 
+#include "broker/http/message/query.hpp"
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/session/audit.hpp"
@@ -32,6 +34,18 @@ namespace {
   return text;
 }
 
+/// A key may name the person who is to be forgotten.
+[[nodiscard]] std::string audited_query(const Request& request, const Route& route) {
+  if (!route.is(kHidesKey)) { return request.query; }
+  std::string kept;
+  for (const auto range : std::views::split(request.query, '&')) {
+    const std::string_view part(range.begin(), range.end());
+    if (percent_decoded(part.substr(0, part.find('='))) == "key") { continue; }
+    kept.append(kept.empty() ? "" : "&").append(part);
+  }
+  return kept;
+}
+
 }  // namespace
 
 void audit_request(Connection& connection, const Request& request, const Route* route, const Response& response) {
@@ -42,8 +56,8 @@ void audit_request(Connection& connection, const Request& request, const Route* 
   ClientSession& session = *connection.session();
   const bool is_done = response.status < 300 || response.status == kOutcomeUnknown || !response.outcome.empty();
   // A query that was not accepted may hold a token under any name.
-  const std::string target =
-      request.method_text + ' ' + request.path + (is_done && !request.query.empty() ? '?' + request.query : "");
+  const std::string query = is_done && route != nullptr ? audited_query(request, *route) : "";
+  const std::string target = request.method_text + ' ' + request.path + (query.empty() ? "" : '?' + query);
   const std::string status = std::to_string(response.status);
   const std::string outcome = response.outcome.empty() ? problem_detail(response) : response.outcome;
   const bool has_body = is_done && route != nullptr && route->operation->description.contains("\"requestBody\"");

@@ -8,6 +8,7 @@
 #include "broker/http/routes/client_list_routes.hpp"
 #include "broker/http/routes/cluster_routes.hpp"
 #include "broker/http/routes/console.hpp"
+#include "broker/http/routes/event_removal_route.hpp"
 #include "broker/http/routes/group_routes.hpp"
 #include "broker/http/routes/ids_route.hpp"
 #include "broker/http/routes/key_routes.hpp"
@@ -35,6 +36,8 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"publish", post, "/v1/events/{topic}", Needs::publish, &kPublishOperation, kByLeader | kStoresEvents},
     {"read", get, "/v1/events/{topic}", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
     {"head", head, "/v1/events/{topic}", Needs::token, &kHeadOperation, kReadsReplica},
+    {"events_remove", delete_, "/v1/events/{topic}", Needs::topic, &kEventsRemoveOperation,
+     kByLeader | kAudited | kHidesKey},
     {"read", get, "/v1/events", Needs::token, &kReadOperation, kUpgrades | kReadsReplica},
     {"head", head, "/v1/events", Needs::token, &kHeadOperation, kReadsReplica},
     {"batch", post, "/v1/batch", Needs::token, &kBatchOperation, kByLeader | kStoresEvents},

@@ -54,6 +54,7 @@ constexpr auto kLimitRows = std::to_array<LimitRow>({
     {Limit::ids, "ids", "256 MiB forever, 8 MiB leased", "keep fewer ids forever, or release leased ones"},
     {Limit::schedule, "schedule", "384 MiB delayed, 128 MiB with ttl", "cancel delayed events, or delete keys"},
     {Limit::topic_settings, "topic_settings", "that of the table", "remove unused settings or closed topics"},
+    {Limit::removed_events, "removed_events", "100,000", "erase them: weir purge"},
     {Limit::groups, "groups", "that of the table", "remove unused groups, or commit what is finished"},
     {Limit::tokens, "tokens", "10,000 tokens, 250,000 revocations", "remove unused tokens, or lift revocations"},
 

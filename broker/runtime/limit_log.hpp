@@ -59,6 +59,7 @@ enum class Limit : std::uint8_t {
   ids,
   schedule,
   topic_settings,
+  removed_events,
   groups,
   tokens,
 

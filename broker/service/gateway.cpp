@@ -114,6 +114,12 @@ asio::awaitable<std::expected<bool, ReadError>> Gateway::is_spelt_with_plus(wire
       core_, [&node = node_, id = std::move(id)](auto done) { node.is_spelt_with_plus(id, std::move(done)); });
 }
 
+asio::awaitable<PlannedRemoval> Gateway::plan_removal(RemovalQuery query, std::uint32_t timeout_ms) {
+  return hop_and_wait<PlannedRemoval>(core_, [&node = node_, query = std::move(query), timeout_ms](auto done) mutable {
+    node.plan_removal(std::move(query), timeout_ms, std::move(done));
+  });
+}
+
 asio::awaitable<std::expected<StandbyPage, wire::Refused>> Gateway::read_for_standby(
     const Pattern& pattern, std::optional<StandbyCursor> after) {
   return hop_and_wait<std::expected<StandbyPage, wire::Refused>>(

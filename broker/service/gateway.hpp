@@ -71,6 +71,7 @@ class Gateway {
   boost::asio::awaitable<bool> barrier(std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<std::optional<wire::Claimed>, ReadError>> find_id(wire::IdClaim id);
   boost::asio::awaitable<std::expected<bool, ReadError>> is_spelt_with_plus(wire::IdClaim id);
+  boost::asio::awaitable<PlannedRemoval> plan_removal(RemovalQuery query, std::uint32_t timeout_ms);
   boost::asio::awaitable<std::expected<StandbyPage, wire::Refused>> read_for_standby(
       const Pattern& pattern, std::optional<StandbyCursor> after);
 

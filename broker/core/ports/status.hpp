@@ -244,6 +244,7 @@ struct TableCounters {
   std::uint64_t removed_topics = 0;  ///< that still have a row
   std::uint64_t forgotten_topics = 0;
   std::uint64_t timed_keys = 0;
+  std::uint64_t removed_events = 0;  ///< that await their erasure
   std::uint64_t groups = 0;
   KafkaGroupCounters kafka_groups;
   TransactionCounters transactions;

@@ -207,7 +207,9 @@ void KeyReads::take(Place cached, const std::expected<ReadBatch, ReadError>& bat
     turns_.later(scope_.guard([this, cached] { fill(cached); }));
   } else if (!cached->waiting_for_next.empty()) {
     const Selector selector = cached->selector;
-    for (auto& [end, done] : std::exchange(cached->waiting_for_next, {})) { with_table(selector, end, std::move(done)); }
+    for (auto& [end, done] : std::exchange(cached->waiting_for_next, {})) {
+      with_table(selector, end, std::move(done));
+    }
   }
   for (TableDone& done : reached) { done(table); }
 }

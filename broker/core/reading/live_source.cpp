@@ -13,6 +13,14 @@ namespace {
 /// Looking up so many topics holds the core strand for about 5 ms. Readers of a larger entry use their cursors.
 constexpr std::size_t kDescribedTopicsMax = 16'384;
 
+/// A member that catches up may apply an event and its removal in one run.
+[[nodiscard]] bool removes_from(const AppliedRun& run, const wire::TopicEntry& entry) {
+  const auto first = std::ranges::find_if(run.entries, [](const AppliedEntry& each) { return each.stored_count > 0; });
+  return first != run.entries.end() && std::ranges::any_of(entry.changes, [&first](const wire::TopicChange& change) {
+           return !change.removal.events.empty() && change.removal.events.back().position >= first->first_position;
+         });
+}
+
 }  // namespace
 
 bool LiveSource::has_subscribers() const {
@@ -20,6 +28,7 @@ bool LiveSource::has_subscribers() const {
 }
 
 void LiveSource::applied(const DecodedEntry& entry, const Applied& applied) {
+  if (entry.topic() != nullptr && removes_from(run_, *entry.topic())) { return interrupt(); }
   if ((applied.topics.empty() && applied.removed.empty()) || !has_subscribers()) { return; }
   if (!applied.topics.empty() && entry.publish()->topics().size() > kDescribedTopicsMax) { interrupt(); }
   run_.last_index = entry.index;

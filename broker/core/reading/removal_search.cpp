@@ -170,7 +170,8 @@ void RemovalSearch::begin_with(const SearchPtr& search, const RemovalQuery::ByKe
   search->scans_left = asked.scan_max;
   const std::size_t count = std::min(asked.scan_max, kRemovalBatchEvents);
   if (search->change.removal.checks_keys && !is_erased(*search)) {
-    // A cursor is the client's word, so each request finds the tombstone. That is its first event, if the cursor is true.
+    // A cursor is the client's word, so each request finds the tombstone. That is its first event, if the cursor is
+    // true.
     read(search, {.after = search->rest.last, .direction = Direction::backward}, count, &RemovalSearch::find_tombstone);
   } else {
     read(search, {.after = search->rest.after}, count, &RemovalSearch::collect);

@@ -18,6 +18,7 @@ struct ReasonWording {
 
 constexpr auto kReasonWordings = std::to_array<ReasonWording>({
     {FailureKind::conflict, "dedup-off", "topic '", "' remembers no ids (its dedup is off)"},
+    {FailureKind::conflict, "latest-of-key", "topic '", "' is or was compacted, and keeps the latest event of a key"},
     {FailureKind::not_found, "unknown-route", "there is no route "},
     {FailureKind::bad_request, "unknown-op", "unknown op;"},
     {FailureKind::bad_request, "unknown-parameter", "unknown parameter '", "'", true},

@@ -60,8 +60,9 @@ inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's repli
 inline constexpr Traits kReadsTables = 128U;
 /// Also served without a token. Its handler then says no more than the status.
 inline constexpr Traits kOpenStatus = 256U;
-inline constexpr Traits kAudited = 512U;   ///< administrative, so the audit trail has a line for it
-inline constexpr Traits kEndless = 1024U;  ///< its response goes on until the client leaves
+inline constexpr Traits kAudited = 512U;    ///< administrative, so the audit trail has a line for it
+inline constexpr Traits kEndless = 1024U;   ///< its response goes on until the client leaves
+inline constexpr Traits kHidesKey = 2048U;  ///< its line in the audit trail lacks the parameter `key`
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId

@@ -96,6 +96,7 @@ void add_counters(MetricsText& out, const Counters& counters) {
   gauge("weir_topics", "Topics. The same on every node.", counters.tables.topics);
   gauge("weir_topics_removed", "Deleted and expired topics that still have a row.", counters.tables.removed_topics);
   counter("weir_topics_forgotten_total", "Expired topics that have lost their row.", counters.tables.forgotten_topics);
+  gauge("weir_removed_events", "Removed events that await their erasure.", counters.tables.removed_events);
   gauge("weir_ttl_keys", "Keys whose latest event has a time to live.", counters.tables.timed_keys);
   gauge("weir_held_keys", "Keys that the WebSockets of this node hold.", counters.held_keys);
   gauge("weir_groups", "Consumer groups. The same on every node. The first 100 by name have lines of their own.",

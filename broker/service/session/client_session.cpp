@@ -47,7 +47,9 @@ std::optional<Limit> table_of(const WriteRequest& request) {
                                                                                   : Limit::ids;
   }
   if (std::holds_alternative<wire::IdClaim>(request)) { return Limit::ids; }
-  if (std::holds_alternative<wire::TopicChange>(request)) { return Limit::topic_settings; }
+  if (const auto* const change = std::get_if<wire::TopicChange>(&request)) {
+    return change->action == wire::TopicAction::remove_events ? Limit::removed_events : Limit::topic_settings;
+  }
   if (std::holds_alternative<wire::GroupChange>(request)) { return Limit::groups; }
   if (std::holds_alternative<wire::TokenChange>(request)) { return Limit::tokens; }
   const wire::KafkaAction action = std::get<wire::KafkaChange>(request).action;

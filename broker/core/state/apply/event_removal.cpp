@@ -13,7 +13,8 @@ namespace {
 /// A pack is dropped once merges have left it empty. No later one would delete a row in its stretch.
 [[nodiscard]] bool is_in_dropped_pack(const PackTable& packs, Position position) {
   const PackRows& rows = packs.rows();
-  const std::size_t place = rows.partition_point([position](const PackRow& row) { return row.last_position < position; });
+  const std::size_t place =
+      rows.partition_point([position](const PackRow& row) { return row.last_position < position; });
   return position <= packs.last_position() && (place == rows.size() || position <= rows[place].after);
 }
 
@@ -43,8 +44,8 @@ wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& as
   if (!topic) { return wire::refusal(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found"); }
   const bool was_compacted = tables.topics[*topic].was_compacted();
   if (was_compacted && !asked.removal.checks_keys) {
-    return wire::refusal(wire::RefusalKind::moved_on,
-                         "compaction of topic '" + asked.topic + "' was just turned on; nothing was removed, try again");
+    return wire::refusal(wire::RefusalKind::moved_on, "compaction of topic '" + asked.topic +
+                                                          "' was just turned on; nothing was removed, try again");
   }
   std::vector<std::pair<Position, RemovedEvents::Row>> rows;
   for (const wire::EventRemoval::Event& event : asked.removal.events) {

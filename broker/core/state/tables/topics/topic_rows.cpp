@@ -61,7 +61,8 @@ Topic& TopicRows::change(TopicId topic) {
 void TopicRows::shrink(TopicId topic) {
   Topic row = (*this)[topic];
   std::string numbers;
-  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0) | (row.has_only_removals ? kShrunkHasOnlyRemovals : 0));
+  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0) |
+                             (row.has_only_removals ? kShrunkHasOnlyRemovals : 0));
   for (const std::uint64_t* const number : lasting_numbers(row)) { append_varint(numbers, *number); }
   append_varint(numbers, row.settings.expire_ms.value_or(0));
   store(topic, row.name, numbers);
