@@ -31,6 +31,16 @@ struct StoredHeader {
   return {HeaderKind::with_value, stored.starts_with("$:") ? stored.substr(2) : stored};
 }
 
+/// Earlier releases have let publishers store any text under the two reserved names. That stays a header.
+[[nodiscard]] inline StoredHeader read_header(std::string_view stored_name, std::string_view value) {
+  const StoredHeader header = read_header_name(stored_name);
+  if (value.empty() || (header.kind != HeaderKind::created && header.kind != HeaderKind::empty_key)) { return header; }
+  std::int64_t ms = 0;
+  const auto [end, error] = std::from_chars(value.begin(), value.end(), ms);
+  const bool is_timestamp = header.kind == HeaderKind::created && error == std::errc{} && end == value.end();
+  return is_timestamp ? header : StoredHeader{HeaderKind::with_value, stored_name};
+}
+
 /// The timestamp in the value of a kCreatedHeader, or `otherwise` if that has none. An event's timestamp is its log
 /// time, replaced in this way for each such header.
 [[nodiscard]] inline std::int64_t created_or(std::string_view value, std::int64_t otherwise) {

@@ -25,8 +25,9 @@ namespace {
 
 /// Marks, and the broker's notes of a Kafka record, have no name.
 [[nodiscard]] values::StoredHeader header_in_row(const ReadEvent& event, std::uint32_t row) {
-  const std::string_view stored = event.entry->columns().header_name.at(row);
-  return values::is_mark(stored) ? values::StoredHeader{} : values::read_header_name(stored);
+  const wire::PublishColumns& columns = event.entry->columns();
+  const std::string_view stored = columns.header_name.at(row);
+  return values::is_mark(stored) ? values::StoredHeader{} : values::read_header(stored, columns.header_value.at(row));
 }
 
 }  // namespace

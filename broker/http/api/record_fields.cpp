@@ -31,14 +31,6 @@ std::optional<std::int64_t> timestamp_in(std::string_view digits) {
   return error == std::errc{} && end == digits.end() ? std::optional(ms) : std::nullopt;
 }
 
-/// Earlier releases have let publishers store any text under the two reserved names. That stays a header.
-values::StoredHeader header_meaning(const wire::Header& header) {
-  const values::StoredHeader meaning = values::read_header_name(header.name);
-  const bool is_reserved = meaning.kind == HeaderKind::created || meaning.kind == HeaderKind::empty_key;
-  const bool is_valid = header.value.empty() || (meaning.kind == HeaderKind::created && timestamp_in(header.value));
-  return is_reserved && !is_valid ? values::StoredHeader{HeaderKind::with_value, header.name} : meaning;
-}
-
 bool is_of_producer(values::StoredHeader header) {
   return header.kind == HeaderKind::with_value || header.kind == HeaderKind::null;
 }
@@ -118,9 +110,9 @@ ShownEvent shown_event(wire::EventView stored) {
   std::vector<wire::Header>& headers = shown.view.headers;
   auto kept = headers.begin();
   for (auto each = headers.begin(); each != headers.end(); ++each) {
-    const values::StoredHeader header = header_meaning(*each);
+    const values::StoredHeader header = values::read_header(each->name, each->value);
     const auto repeats = [&header](const wire::Header& later) {
-      return header_meaning(later).name == header.name && !values::is_mark(later.name);
+      return values::read_header(later.name, later.value).name == header.name && !values::is_mark(later.name);
     };
     if (values::is_mark(each->name)) {
       shown.marks.add(*each);
@@ -167,7 +159,7 @@ void append_bytes(JsonObject& object, std::string_view name, std::string_view by
 std::string raw_headers_json(const std::vector<wire::Header>& stored) {
   std::string json = "[";
   for (const wire::Header& each : stored) {
-    const values::StoredHeader header = header_meaning(each);
+    const values::StoredHeader header = values::read_header(each.name, each.value);
     if (!is_of_producer(header) || values::is_mark(each.name)) { continue; }
     if (json.size() > 1) { json += ','; }
     JsonObject object(json);
