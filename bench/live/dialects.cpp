@@ -52,15 +52,19 @@ class WeirDialect final : public Dialect {
   }
 
   void subscribe(Connection& connection, std::size_t subscription) const override {
+    const std::size_t stream = workload_.stream_of(subscription);
+    const std::string_view header = workload_.shape == Shape::filtered ? R"(","header":"status:failed)" : "";
     connection.send(concat({R"({"op":"sub","sid":)", to_string(workload_.slot_of(subscription) + 1), R"(,"topic":")",
-                            workload_.selector(workload_.stream_of(subscription)), R"(","from":")",
+                            workload_.selector(stream), key_member(stream), header, R"(","from":")",
                             connection.cursor.empty() ? "latest" : "after:", connection.cursor, "\"}"}));
   }
 
   void publish(Connection& connection, const Stamp& stamp) const override {
     const std::size_t request_id = (stamp.sequence * kStreamsMax) + stamp.stream;
-    connection.send(concat({R"({"op":"pub","rid":)", to_string(request_id), R"(,"topic":")",
-                            workload_.topic(stamp.stream), R"(","data":)", make_payload(stamp), "}"}));
+    const std::string_view headers = workload_.has_header() ? R"(,"headers":{"status":"failed"})" : "";
+    connection.send(
+        concat({R"({"op":"pub","rid":)", to_string(request_id), R"(,"topic":")", workload_.topic(stamp.stream),
+                key_member(stamp.stream), "\"", headers, R"(,"data":)", make_payload(stamp), "}"}));
   }
 
   void interpret(Connection& connection, std::string_view message) const override {
@@ -74,6 +78,12 @@ class WeirDialect final : public Dialect {
     } else if (op != "caught-up") {
       connection.listener().on_error(message);
     }
+  }
+
+ private:
+  /// It stands between the topic and its closing quote.
+  [[nodiscard]] std::string key_member(std::size_t stream) const {
+    return workload_.shape == Shape::keyed ? R"(","key":")" + to_string(stream) : "";
   }
 };
 
@@ -254,6 +264,7 @@ class JetStreamDialect final : public NatsDialect {
 
 std::unique_ptr<Dialect> make_dialect(std::string_view name, const Workload& workload, Cursors cursors) {
   if (name == "weir") { return std::make_unique<WeirDialect>(workload, cursors); }
+  if (workload.has_header() || workload.shape == Shape::keyed) { return nullptr; }
   if (name == "plain") { return std::make_unique<PlainDialect>(workload, cursors); }
   if (name == "nchan") { return std::make_unique<NchanDialect>(workload, cursors); }
   if (name == "nats") { return std::make_unique<NatsDialect>(workload, cursors); }

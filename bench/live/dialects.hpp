@@ -41,7 +41,8 @@ class Dialect {
   Cursors cursors_;
 };
 
-/// `name` is weir, nats, jetstream, nchan, or plain for the floor's protocol. Returns null for any other.
+/// `name` is weir, nats, jetstream, nchan, or plain for the floor's protocol. Returns null for any other,
+/// and for a shape that the dialect cannot express.
 [[nodiscard]] std::unique_ptr<Dialect> make_dialect(std::string_view name, const Workload& workload, Cursors cursors);
 
 }  // namespace weir::bench::live

@@ -33,8 +33,8 @@ namespace {
 
 constexpr const char* kUsage =
     "usage: live_bench floor PORT\n"
-    "       live_bench weir|nats|jetstream|nchan|plain SUBSCRIBE_PORT PUBLISH_PORT ROOT hot|own|wide|any-level\n"
-    "                  CONNECTIONS SUBSCRIPTIONS [tls] [resume]";
+    "       live_bench weir|nats|jetstream|nchan|plain SUBSCRIBE_PORT PUBLISH_PORT ROOT\n"
+    "                  hot|tagged|filtered|keyed|own|wide|any-level CONNECTIONS SUBSCRIPTIONS [tls] [resume]";
 constexpr std::chrono::seconds kConnectTimeout{60};
 /// Between commands, the publisher's pings are answered so often.
 constexpr int kIdlePollMs = 200;
@@ -176,6 +176,9 @@ Number parse_positive(std::string_view word) {
 
 Shape parse_shape(std::string_view word) {
   if (word == "hot") { return Shape::hot; }
+  if (word == "tagged") { return Shape::tagged; }
+  if (word == "filtered") { return Shape::filtered; }
+  if (word == "keyed") { return Shape::keyed; }
   if (word == "own") { return Shape::own; }
   if (word == "wide") { return Shape::wide; }
   if (word == "any-level") { return Shape::any_level; }
@@ -187,7 +190,7 @@ Workload parse_workload(std::span<const std::string_view> words) {
                     .shape = parse_shape(words[1]),
                     .connections = parse_positive<std::size_t>(words[2]),
                     .subscriptions = parse_positive<std::size_t>(words[3])};
-  const std::size_t most = workload.shape == Shape::hot ? workload.connections : kStreamsMax - kUnreadStreams - 1;
+  const std::size_t most = workload.is_hot() ? workload.connections : kStreamsMax - kUnreadStreams - 1;
   if (workload.subscriptions < workload.connections || workload.subscriptions > most) {
     throw std::invalid_argument("SUBSCRIPTIONS must be from CONNECTIONS to " + std::to_string(most));
   }

@@ -83,7 +83,7 @@ void Subscribers::open_more() {
 void Subscribers::on_event(Connection& connection, const Stamp& stamp) {
   const Workload& workload = target_.workload;
   const std::size_t number = *connection.number();
-  const bool is_hot = workload.shape == Shape::hot;
+  const bool is_hot = workload.is_hot();
   const std::size_t subscription = is_hot ? number : stamp.stream;
   const bool is_own = stamp.stream < workload.streams() && (is_hot || subscription % workload.connections == number);
   if (!is_own || stamp.sequence < next_[subscription]) {

@@ -15,6 +15,7 @@ constexpr std::size_t kDueDigits = 15;
 std::string name_of(const Workload& workload, std::size_t stream, std::optional<std::string_view> wildcard) {
   const std::string& root = workload.root;
   if (stream >= workload.streams()) { return root + "/other/" + std::to_string(stream - workload.streams()); }
+  if (workload.shape == Shape::keyed) { return root + "/keys"; }
   const std::size_t connection = stream % workload.connections;
   const std::size_t slot = workload.slot_of(stream);
   const std::string user = std::to_string(connection);

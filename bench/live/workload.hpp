@@ -1,7 +1,7 @@
 // Who subscribes to what, and what an event says. Values only.
 //
-// A stream is the events of one topic. Subscription s belongs to connection s % connections, and follows stream s; in
-// the shape `hot`, all follow stream 0. Streams from streams() on have no subscriber.
+// A stream is the events of one topic or key. Subscription s belongs to connection s % connections, and follows stream
+// s; in the hot shapes, all follow stream 0. Streams from streams() on have no subscriber.
 #pragma once
 
 #include <chrono>
@@ -23,6 +23,9 @@ inline constexpr std::size_t kUnreadStreams = 1009;
 
 enum class Shape {
   hot,       ///< one topic for all
+  tagged,    ///< the same, and each event has a header; only for weir
+  filtered,  ///< the same, and all subscribers filter by that header; only for weir
+  keyed,     ///< one topic, in which each stream has its key; only for weir
   own,       ///< ROOT/USER/N; a connection's fifth subscription is ROOT/USER/orders/*
   wide,      ///< the same, but the pattern is ROOT/orders/*/USER
   any_level  ///< ROOT/USER/N/STREAM; in every fifth subscription, one of the four levels is a wildcard
@@ -35,8 +38,10 @@ struct Workload {
   std::size_t connections = 1;
   std::size_t subscriptions = 1;
 
-  [[nodiscard]] std::size_t streams() const { return shape == Shape::hot ? 1 : subscriptions; }
-  [[nodiscard]] std::size_t stream_of(std::size_t subscription) const { return shape == Shape::hot ? 0 : subscription; }
+  [[nodiscard]] bool has_header() const { return shape == Shape::tagged || shape == Shape::filtered; }
+  [[nodiscard]] bool is_hot() const { return shape == Shape::hot || has_header(); }
+  [[nodiscard]] std::size_t streams() const { return is_hot() ? 1 : subscriptions; }
+  [[nodiscard]] std::size_t stream_of(std::size_t subscription) const { return is_hot() ? 0 : subscription; }
   [[nodiscard]] std::size_t subscribers_per_stream() const { return subscriptions / streams(); }
   /// Its place among the subscriptions of its connection, from 0.
   [[nodiscard]] std::size_t slot_of(std::size_t subscription) const { return subscription / connections; }

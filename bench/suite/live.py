@@ -33,6 +33,10 @@ TABLES: dict[str, tuple[str, Sequence[str], Measure]] = {
     "d1": ("idle connections", SYSTEMS, rows.idle),
     "f1": ("50,000 subscriptions", (WEIR,), partial(rows.many_subscriptions, rows.FEW_SUBSCRIPTIONS)),
     "f2": ("a million subscriptions", (WEIR,), partial(rows.many_subscriptions, 1_000_000)),
+    "g1": ("5,000 subscribers, a topic each", (WEIR,), partial(rows.with_filters, "own", 2000)),
+    "g2": ("a key each", (WEIR,), partial(rows.with_filters, "keyed", 2000)),
+    "g3": ("one topic, events with a header", (WEIR,), partial(rows.with_filters, "tagged", 8)),
+    "g4": ("all filter by that header", (WEIR,), partial(rows.with_filters, "filtered", 8)),
 }
 # The rows of e1, with their share of the sustained rate.
 QUARTER = "beside a quarter"
@@ -53,6 +57,8 @@ RATIOS = [
     *(Ratio(ours("d1", figure)) for figure in (CONNECTION, WITH_TLS, FURTHER)),
     Ratio(Place("e1", QUARTER, P99)),
     *(Ratio(ours("f2", figure), f"f1's {COST}", ours("f1", COST)) for figure in (COST, AFTER_PACKS)),
+    Ratio(ours("g2", COST), "g1", ours("g1", COST)),
+    Ratio(ours("g4", COST), "g3", ours("g3", COST)),
 ]
 
 

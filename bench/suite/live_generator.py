@@ -18,12 +18,14 @@ FAULTS = ("missing", "wrong", "errors", "unacknowledged", "unjoined")
 # Joining and filling may take so many times --timeout.
 LONG_TIMEOUTS = 30
 
+Shape = Literal["hot", "tagged", "filtered", "keyed", "own", "wide", "any-level"]
+
 
 @dataclass(frozen=True)
 class Workload:
     """As in live/workload.hpp."""
 
-    shape: Literal["hot", "own", "wide", "any-level"]
+    shape: Shape
     connections: int
     subscriptions: int
     root: str = MEASURED

@@ -9,7 +9,7 @@ from typing import Literal
 
 from cluster import Broker, die_with_parent, wait_until
 
-from .live_generator import COST, LONG_TIMEOUTS, MEMORY, SECONDS, Generator, Workload, resident_bytes
+from .live_generator import COST, LONG_TIMEOUTS, MEMORY, SECONDS, Generator, Shape, Workload, resident_bytes
 from .live_servers import FLOOR, JETSTREAM, NCHAN, OTHER, Server, brokers, running
 from .plan import Failed, Figures, Trial
 from .testbed import FILL_BOUND_S, MIB, P50, P99, Testbed, client_environment, generate, memory_bytes
@@ -97,6 +97,15 @@ def own_topics(shape: Literal["own", "wide"], each: int, is_bursty: bool, system
                 others.fill(workload.subscriptions, 1000, 100)
         figures = load.measure(load.publishing(rate, trial.options.seconds, burst))
     return without_duration(figures) | {f"without subscribers, {COST}": unread[COST]}
+
+
+def with_filters(shape: Shape, rate: int, system: str, trial: Trial) -> Figures:
+    count, options = scaled(trial, 5000), trial.options
+    with running(trial, system) as server, Generator(trial, server, Workload(shape, count, count)) as load:
+        load.fill(count)  # every topic exists
+        load.join()
+        load.run(load.publishing(rate, options.warm_up))
+        return without_duration(load.measure(load.publishing(rate, options.seconds)))
 
 
 @contextmanager

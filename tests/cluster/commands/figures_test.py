@@ -211,6 +211,11 @@ class Figures(unittest.TestCase):
         resumed = [run["delivered"] for run in self.result["runs"] if run["command"].startswith("join")]
         self.assertEqual(resumed, [20 * 5] * 2)
 
+    def test_live_delivery_with_filters_beside_that_without(self):
+        printed, _ = self.live("--only", "g1", "--only", "g2", "--only", "g3", "--only", "g4")
+        self.assertRegex(printed, r"\| g2, weir +\| cpu µs +\| g1 +\| [\d,.]+ +\|")
+        self.assertRegex(printed, r"\| g4, weir +\| cpu µs +\| g3 +\| [\d,.]+ +\|")
+
     def test_live_memory_and_latency_beside_bulk(self):
         _, tables = self.live("--only", "d1", "--only", "a quarter", "--only", "f2", "--sustained", "400")
         self.assertIn("with TLS, KiB", tables["d1"]["weir"][0])
