@@ -27,13 +27,14 @@ class LiveChecker::Subscriber final : public broker::LiveRouter::Member {
   /// Reads to the end by cursor, or joins with the result of that.
   void catch_up(const broker::LocalState& state) {
     if (const auto read_at = std::exchange(read_at_, std::nullopt)) {
-      static_cast<void>(router_.join(*this, selector_, after_, *read_at));
+      static_cast<void>(router_.join(*this, selector_, after_, *read_at, filter_));
       return;
     }
     const auto& events = checker_.model_.events();
     const std::string pattern(pattern_.empty() && !events.empty() ? topic_in(events.back().topic) : pattern_);
     selector_ = std::make_shared<const broker::Selector>(broker::selector_of(std::vector{pattern}));
     if (selector_->patterns.empty()) { return; }
+    filter_ = dice_.chance(1, 3) ? draw_filter() : nullptr;
     after_ = state.last_position();
     read_at_ = state.applied_index();
   }
@@ -47,6 +48,17 @@ class LiveChecker::Subscriber final : public broker::LiveRouter::Member {
   }
 
  private:
+  /// Up to three keys that events have had.
+  broker::LiveRouter::Filter draw_filter() {
+    const auto& events = checker_.model_.events();
+    if (events.empty()) { return nullptr; }
+    auto filter = std::make_shared<broker::EventFilter>();
+    for (std::uint32_t count = dice_.between(1, 3); count > 0; --count) {
+      filter->keys.insert(events[dice_.below(events.size())].key);
+    }
+    return filter;
+  }
+
   Position leave() {
     pass({}, router_.reached(*this));
     router_.leave(*this);
@@ -58,7 +70,7 @@ class LiveChecker::Subscriber final : public broker::LiveRouter::Member {
     if (to.value > all.size()) { return fail("is moved beyond the log, to", to); }
     for (; after_ < to; after_ = after_.next()) {
       const ModelEvent& expected = all[after_.value];
-      if (!selector_->matches(expected.topic)) { continue; }
+      if (!selector_->matches(expected.topic) || (filter_ && !filter_->keys.contains(expected.key))) { continue; }
       if (events.empty() || events.front().position != after_.next()) { return fail("misses position", after_.next()); }
       const broker::ReadEvent& got = events.front();
       if (got.offset.value != expected.offset || got.time_ms != expected.time_ms || got.view().body != expected.body) {
@@ -78,6 +90,7 @@ class LiveChecker::Subscriber final : public broker::LiveRouter::Member {
   Dice& dice_;
   const std::string pattern_;
   std::shared_ptr<const broker::Selector> selector_;
+  broker::LiveRouter::Filter filter_;
   Position after_;
   std::optional<raft::Index> read_at_;
 };
