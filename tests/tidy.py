@@ -17,7 +17,7 @@ from collections import Counter
 from pathlib import Path, PurePosixPath
 from urllib.parse import unquote
 
-from sim.mutants.weave import TABLE, copy_of
+from sim.mutants.weave import DELIVERY_TABLE, TABLE, copy_of
 
 EARLIEST_CLOCK = "broker/runtime/clock.hpp"
 SKIPPED_FOLDERS = {".git", "build", ".cache", "node_modules", "__pycache__"}
@@ -706,9 +706,10 @@ def check(root):
     for path, line, text in fault_catalogue((root / FAULTS).read_text(), citing) if (root / FAULTS).is_file() else ():
         count += 1
         print(f"{path}:{line}: [fault_catalogue] {text}")
-    for line, text in copy_of(root)[1] if (root / TABLE).is_file() else ():
-        count += 1
-        print(f"{TABLE}:{line}: [deliberate_mistakes] {text}")
+    for table in (TABLE, DELIVERY_TABLE):
+        for line, text in copy_of(root, table)[1] if (root / table).is_file() else ():
+            count += 1
+            print(f"{table}:{line}: [deliberate_mistakes] {text}")
     for text in stale_earliest_clock(root):
         count += 1
         print(f"{EARLIEST_CLOCK}:1: [stale_earliest_clock] {text}")

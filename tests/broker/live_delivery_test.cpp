@@ -1,6 +1,7 @@
 // The delivery loop between a node and transports without sockets: pushing, falling behind and joining again. One
 // thread plays the core and the net thread, each of which runs only when the test says so.
 #include <gmock/gmock.h>
+#include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -9,13 +10,28 @@
 #include <list>
 #include <memory>
 #include <random>
+#include <set>
 #include <sstream>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/http/connection/feeds.hpp"
+#include "tests/sim/mutants/mutants.hpp"
+#include "tests/sim/mutants/woven.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "values/event_marks.hpp"
+#include "values/partition_name.hpp"
+
+namespace {
+/// The mistake of delivery_mistakes.diff that is being made, if any.
+std::string_view delivery_mistake;
+}  // namespace
+
+bool weir::sim::is_switched_on(std::string_view mistake) {
+  return mistake == delivery_mistake;
+}
 
 namespace weir::broker::http {
 namespace {
@@ -50,6 +66,7 @@ class Subscriber final : public FeedTransport {
   Feeds feeds;
   std::shared_ptr<Feed> feed;
   Position start;
+  std::set<Position> gone_at_start;     ///< behind `start`
   std::optional<std::uint64_t> credit;  ///< all that it has given
   std::vector<Position> got;
   std::vector<Gap> gaps;
@@ -72,19 +89,22 @@ raft::Bytes atomic_batch_of(const std::vector<test::Event>& events) {
   return builder.finish().value();
 }
 
-class LiveDelivery : public testing::Test {
+/// A node, a net thread and its subscribers.
+class LiveNode {
  protected:
   enum class Marks : std::uint8_t { none = 1, batch = 2 };
   struct Stored {
     std::string topic;
     std::string key;
+    std::vector<std::pair<std::string, std::string>> headers;
     Offset offset;
     Position position;
     std::size_t request = 0;
     bool leaves_batch_open = false;  ///< its index is not the last of its batch
+    bool is_removed = false;
   };
 
-  LiveDelivery() {
+  LiveNode() {
     alone.unsettled = [this] { boost::asio::post(core, [this] { alone.node->settle(); }); };
     alone.restart();
     gateway = std::make_unique<Gateway>(core.get_executor(), *alone.node);
@@ -114,24 +134,29 @@ class LiveDelivery : public testing::Test {
     while (run_core() + step_net() > 0) {}
   }
 
-  /// Leaves the net thread alone.
-  void publish(const std::vector<test::Event>& events, Marks marks = Marks::none) {
-    const std::size_t place = marks == Marks::batch ? alone.write(*to_write_request(atomic_batch_of(events)))
-                                                    : alone.publish({.events = events});
+  /// After many ticks in a row, the node holds writes back for a while.
+  std::string await_outcome(std::size_t place) {
     run_core();
     for (int ticks = 0; ticks < 100 && alone.outcomes.at(place).empty(); ++ticks) {
       alone.tick();
       run_core();
     }
+    return alone.outcomes.at(place);
+  }
+
+  /// Leaves the net thread alone.
+  void publish(const std::vector<test::Event>& events, Marks marks = Marks::none) {
+    const std::size_t place = marks == Marks::batch ? alone.write(*to_write_request(atomic_batch_of(events)))
+                                                    : alone.publish({.events = events});
+    const std::string outcome = await_outcome(place);
     // Nothing is stored if a topic is closed, or has just lost its partitions.
-    const std::string& outcome = alone.outcomes.at(place);
     if (outcome.starts_with("topic_closed") || outcome.starts_with("moved_on")) { return; }
     std::istringstream results(outcome);
     std::string result;
     for (const test::Event& event : events) {
       ASSERT_TRUE(results >> result && result.contains('@')) << outcome;
       if (result.ends_with('d')) { continue; }
-      log.push_back({event.topic, event.key, Offset{std::stoull(result)},
+      log.push_back({event.topic, event.key, event.headers, Offset{std::stoull(result)},
                      Position{std::stoull(result.substr(result.find('@') + 1))}, place,
                      marks == Marks::batch && &event != &events.back()});
     }
@@ -140,15 +165,46 @@ class LiveDelivery : public testing::Test {
     alone.write(wire::TopicChange{.topic = topic, .action = wire::TopicAction::remove, .settings = {}});
     run_core();
   }
+  /// Does nothing if the event is gone already.
+  void remove_event(Stored& event) {
+    const ReadBatch page = read_page(event.position.prev());
+    if (page.events.empty() || page.events.front().position != event.position) { return; }
+    const ReadEvent& found = page.events.front();
+    wire::TopicChange change{.topic = event.topic, .action = wire::TopicAction::remove_events, .settings = {}};
+    change.removal.events.push_back({found.position, found.offset, values::split_partition(found.view().topic).number});
+    // Its topic may expire meanwhile.
+    ASSERT_THAT(await_outcome(alone.write(change)),
+                testing::AnyOf(testing::StartsWith("unchanged"), testing::StartsWith("no_topic")));
+    event.is_removed = true;
+  }
+
+  ReadBatch read_page(Position after) {
+    run_core();  // applies what ticks have proposed, such as an expiry
+    std::optional<ReadBatch> page;
+    alone.node->read(test::selector_of({"**"}), {.after = after, .known_losses = wire::kAllLosses}, {.events_max = 100},
+                     [&page](auto batch) { page = std::move(batch).value(); });
+    run_core();
+    return std::move(page).value();
+  }
+
+  /// The events of all topics that pages return now, without a filter.
+  std::set<Position> read_pages() {
+    std::set<Position> read;
+    for (ReadBatch page; !page.up_to_date;) {
+      page = read_page(page.next.after);
+      for (const ReadEvent& event : page.events) { read.insert(event.position); }
+    }
+    return read;
+  }
 
   Subscriber& subscribe(const std::vector<std::string>& patterns, From from = FromLatest{},
-                        std::optional<std::uint64_t> credit = {}, std::optional<std::string> key = {}) {
+                        std::optional<std::uint64_t> credit = {}, EventFilter filter = {}) {
     OpenedRead opened{.thread = thread, .plan = {}, .start = {}, .epoch = "e1"};
     opened.plan.selector = std::make_shared<const Selector>(test::selector_of(patterns));
     opened.plan.from = std::move(from);
     opened.plan.mode = Mode::stream;
     opened.plan.limit = kNoLimit;
-    if (key) { opened.plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {*key}}); }
+    if (filter != EventFilter{}) { opened.plan.filter = std::make_shared<const EventFilter>(std::move(filter)); }
     opened.plan.implies_until_last = opened.plan.single_topic().has_value();
     alone.node->start_read(*opened.plan.selector, opened.plan.from, [&](auto start) { opened.start = start.value(); });
     run_core();
@@ -160,20 +216,32 @@ class LiveDelivery : public testing::Test {
     return subscriber;
   }
 
-  /// It has got the matching events in order, each once, or else a gap that names it. One that has ended has them up to
-  /// its place.
+  /// One that has ended wants nothing behind its place.
+  [[nodiscard]] static bool wants(const Subscriber& subscriber, const Stored& event) {
+    const ReadScope& plan = subscriber.delivery().plan();
+    if (event.position <= subscriber.start || subscriber.gone_at_start.contains(event.position)) { return false; }
+    if (subscriber.feed->is_removed() && event.position > subscriber.delivery().state().after) { return false; }
+    if (!plan.selector->matches(event.topic)) { return false; }
+    if (!plan.filter) { return true; }
+    const auto is_named = [&plan](const auto& header) {
+      const auto wanted = plan.filter->headers.find(header.first);
+      return wanted != plan.filter->headers.end() && wanted->second.contains(header.second);
+    };
+    return (plan.filter->keys.empty() || plan.filter->keys.contains(event.key)) &&
+           std::cmp_equal(std::ranges::count_if(event.headers, is_named), plan.filter->headers.size());
+  }
+
+  /// It has got the matching events in order, each once, or else a gap that names it. It may lack removed ones.
   void check_complete(const Subscriber& subscriber) {
     const ReadScope& plan = subscriber.delivery().plan();
     auto got = subscriber.got.begin();
     for (const Stored& event : log) {
-      const bool is_wanted =
-          plan.selector->matches(event.topic) && (!plan.filter || plan.filter->keys.contains(event.key));
-      if (event.position <= subscriber.start || !is_wanted) { continue; }
-      if (subscriber.feed->is_removed() && event.position > subscriber.delivery().state().after) { break; }
+      if (!wants(subscriber, event)) { continue; }
       if (got != subscriber.got.end() && *got == event.position) {
         ++got;
         continue;
       }
+      if (event.is_removed) { continue; }
       ASSERT_TRUE(std::ranges::any_of(subscriber.gaps,
                                       [&](const Gap& gap) {
                                         return gap.positions ? gap.positions->from <= event.position &&
@@ -210,6 +278,8 @@ class LiveDelivery : public testing::Test {
   std::list<Subscriber> subscribers;
   std::vector<Stored> log;
 };
+
+class LiveDelivery : public testing::Test, protected LiveNode {};
 
 TEST_F(LiveDelivery, TheCoreDoesTheSameForAThousandSubscribersAsForOne) {
   const auto core_tasks = [this] {
@@ -293,7 +363,7 @@ TEST_F(LiveDelivery, ASubscriberThatWaitsForAnOffsetGetsNothingBeforeIt) {
 }
 
 TEST_F(LiveDelivery, TheCursorOfAQuietKeyIsRenewedOnlyIfItHasPassedOtherKeys) {
-  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "quiet");
+  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, {.keys = {"quiet"}});
   run();
   publish({{.topic = "other"}, {.topic = "t", .key = "quiet"}});
   run();
@@ -318,7 +388,7 @@ TEST_F(LiveDelivery, CaughtUpWaitsForTheEndOfABatchThatOverflowsTheChannels) {
 
 TEST_F(LiveDelivery, CaughtUpFollowsABatchWhoseLastEventIsNotForTheSubscriber) {
   const Subscriber& of_topic = subscribe({"t"});
-  const Subscriber& of_key = subscribe({"t"}, FromLatest{}, {}, "a");
+  const Subscriber& of_key = subscribe({"t"}, FromLatest{}, {}, {.keys = {"a"}});
   const auto caught_up_counts = [&](const std::vector<test::Event>& events) {
     run();
     publish(events, Marks::batch);
@@ -332,6 +402,19 @@ TEST_F(LiveDelivery, CaughtUpFollowsABatchWhoseLastEventIsNotForTheSubscriber) {
   EXPECT_EQ(caught_up_counts({{.key = "a"}, {.key = "b"}}), Counts(2, 3)) << "another key";
 }
 
+TEST_F(LiveDelivery, CaughtUpFollowsABatchWhoseLastEventIsRemovedBeforeItIsRead) {
+  Subscriber& subscriber = subscribe({"t"});
+  run();
+  subscriber.stall();
+  publish({{.key = "a"}, {.key = "b"}}, Marks::batch);
+  run();
+  remove_event(log.back());
+  subscriber.drain();
+  run();
+  EXPECT_THAT(subscriber.got, testing::ElementsAre(Position{1}));
+  EXPECT_THAT(subscriber.caught_up_after, testing::ElementsAre(0, 1));
+}
+
 TEST_F(LiveDelivery, TheEndOfABatchNeedsNoCredit) {
   publish({{.topic = "t"}, {.topic = "t"}, {.topic = "audit"}}, Marks::batch);
   const Subscriber& subscriber = subscribe({"t"}, FromEarliest{}, 2);
@@ -340,7 +423,7 @@ TEST_F(LiveDelivery, TheEndOfABatchNeedsNoCredit) {
 }
 
 TEST_F(LiveDelivery, AnEventVisitsOnlyTheSubscribersOfItsKey) {
-  for (int user = 0; user < 100; ++user) { subscribe({"orders"}, FromLatest{}, {}, std::to_string(user)); }
+  for (int user = 0; user < 100; ++user) { subscribe({"orders"}, FromLatest{}, {}, {.keys = {std::to_string(user)}}); }
   run();
   publish({{.topic = "orders", .key = "7"}, {.topic = "orders", .key = "nobody's"}, {.topic = "orders", .key = "7"}});
   run();
@@ -352,7 +435,7 @@ TEST_F(LiveDelivery, AnEventVisitsOnlyTheSubscribersOfItsKey) {
 }
 
 TEST_F(LiveDelivery, OffsetsOfOtherKeysAreNoGapAfterASubscriberHasFallenBehind) {
-  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "a");
+  Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, {.keys = {"a"}});
   run();
   subscriber.stall();
   publish({{.key = "b"}, {.key = "a"}});
@@ -364,7 +447,7 @@ TEST_F(LiveDelivery, OffsetsOfOtherKeysAreNoGapAfterASubscriberHasFallenBehind) 
 }
 
 TEST_F(LiveDelivery, AnEventOfAnotherKeyThatClosesTheTopicFinishesTheSubscription) {
-  const Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, "a");
+  const Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, {.keys = {"a"}});
   run();
   publish({{.key = "a"}, {.key = "b", .closes = true}});
   run();
@@ -372,41 +455,155 @@ TEST_F(LiveDelivery, AnEventOfAnotherKeyThatClosesTheTopicFinishesTheSubscriptio
   EXPECT_TRUE(subscriber.feed->is_removed());
 }
 
-TEST_F(LiveDelivery, AMemberWithSeveralKeysGetsEachOfTheirEventsOnce) {
-  struct KeyedMember final : LiveRouter::Member {
-    Position push(const Pushed& pushed) override {
-      for (const ReadEvent& event : pushed.events) { got.push_back(event.position.value); }
-      return pushed.to;
-    }
-    std::vector<std::uint64_t> got;
-  };
-  const Subscriber& other = subscribe({"t"}, FromLatest{}, {}, "b");
+TEST_F(LiveDelivery, AnEventVisitsOnlyTheFiltersThatHaveItsKeyAmongSeveral) {
+  for (int user = 0; user < 100; ++user) {
+    subscribe({"t"}, FromLatest{}, {}, {.keys = {std::to_string(user), std::to_string(user + 1)}});
+  }
   run();
-  LiveRouter& router = thread->live().router();
-  KeyedMember keyed;
-  ASSERT_TRUE(router.join(keyed, other.delivery().plan().selector, {}, raft::Index{1000},
-                          std::make_shared<const EventFilter>(EventFilter{.keys = {"a", "b"}})));
-  publish({{.key = "b"}, {.key = "c"}, {.key = "a"}});
+  publish({{.key = "8"}, {.key = "nobody's"}, {.key = "7"}});
   run();
-  router.leave(keyed);
-  publish({{.key = "a"}, {.key = "b"}});
+  EXPECT_EQ(thread->live().router().filters().counts().visits, 4U);
+  subscribers.erase(std::next(subscribers.begin(), 6));
+  publish({{.key = "7"}});
   run();
-  EXPECT_THAT(keyed.got, testing::ElementsAre(1, 3));
-  check_complete(other);
+  EXPECT_EQ(thread->live().router().filters().counts().visits, 5U);
+  for (const Subscriber& subscriber : subscribers) { check_complete(subscriber); }
+}
+
+TEST_F(LiveDelivery, EqualHeaderFiltersAreEvaluatedOnceForAnEvent) {
+  const EventFilter::Headers failed{{"status", {"failed"}}};
+  for (int user = 0; user < 100; ++user) {
+    subscribe({"t"}, FromLatest{}, {}, {.headers = failed});
+    subscribe({"t", "users/" + std::to_string(user)}, FromLatest{}, {}, {.headers = failed});
+    subscribe({"t"}, FromLatest{}, {}, {.keys = {"a", std::to_string(user)}, .headers = failed});
+  }
+  run();
+  publish({{.key = "a", .headers = {{"status", "paid"}}}, {.key = "a", .headers = {{"status", "failed"}}}});
+  run();
+  EXPECT_EQ(thread->live().router().filters().counts().evaluations, 2U);
+  for (const Subscriber& subscriber : subscribers) { ASSERT_THAT(subscriber.got, testing::ElementsAre(Position{2})); }
+}
+
+TEST_F(LiveDelivery, AnEventDoesNotVisitTheFiltersOfOtherValuesOfAHeader) {
+  for (int user = 0; user < 100; ++user) {
+    subscribe({"t"}, FromLatest{}, {}, {.headers = {{"status", {"failed"}}, {"user", {std::to_string(user)}}}});
+  }
+  run();
+  publish({{.headers = {{"status", "failed"}, {"user", "7"}}}});
+  run();
+  EXPECT_LE(thread->live().router().filters().counts().visits, 2U);
+  for (const Subscriber& subscriber : subscribers) { check_complete(subscriber); }
+}
+
+TEST_F(LiveDelivery, ARepeatedHeaderDeliversItsEventOnce) {
+  const Subscriber& subscriber = subscribe({"t"}, FromLatest{}, {}, {.headers = {{"status", {"failed", "lost"}}}});
+  run();
+  publish({{.headers = {{"status", "lost"}, {"Status", "lost"}, {"status", "failed"}}},
+           {.headers = {{"status", "failed"}, {"status", "paid"}}},
+           {.headers = {{"Status", "failed"}}}});
+  run();
+  EXPECT_THAT(subscriber.got, testing::ElementsAre(Position{1}, Position{3}));
+}
+
+TEST_F(LiveDelivery, FiltersThatRejectALargeEntryReadItByCursorInsteadOfHoldingTheThread) {
+  limit_channels(10);
+  for (int user = 0; user < 20; ++user) {
+    subscribe({"t"}, FromLatest{}, {}, {.keys = {"a"}, .headers = {{"user", {std::to_string(user)}}}});
+  }
+  run();
+  std::vector<test::Event> events(100, {.key = "a"});
+  events.back().headers = {{"user", "7"}};
+  publish(events);
+  run();
+  EXPECT_LE(thread->live().router().filters().counts().visits, 100U);
+  for (const Subscriber& subscriber : subscribers) {
+    check_complete(subscriber);
+    EXPECT_TRUE(subscriber.feed->is_live());
+  }
 }
 
 TEST_F(LiveDelivery, CreditDoesNotLimitHowManyEventsOfOtherKeysAReadPasses) {
   publish(std::vector<test::Event>(400, {.key = "other"}));
   publish({{.key = "a"}, {.key = "a"}});
-  const Subscriber& unlimited = subscribe({"t"}, FromEarliest{}, {}, "a");
-  const Subscriber& limited = subscribe({"t"}, FromEarliest{}, 1, "a");
+  const Subscriber& unlimited = subscribe({"t"}, FromEarliest{}, {}, {.keys = {"a"}});
+  const Subscriber& limited = subscribe({"t"}, FromEarliest{}, 1, {.keys = {"a"}});
   run();
   EXPECT_THAT(limited.got, testing::ElementsAre(Position{401}));
   EXPECT_LE(limited.step_count, unlimited.step_count + 3);
 }
 
-class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std::uint64_t> {
- protected:
+/// Random publishes, removals and subscribers, with checks of what each one gets.
+class LiveHistory : LiveNode {
+ public:
+  explicit LiveHistory(std::uint64_t seed) : dice(seed) {
+    if (seed % 2 == 0) { limit_channels(10 + below(60)); }
+    configure();
+  }
+
+  void play() {
+    for (int step = 0; step < 600; ++step) { take_step(); }
+    let_all_catch_up();
+    const std::set<Position> paged = read_pages();
+    for (const Subscriber& subscriber : subscribers) {
+      check_complete(subscriber);
+      check_against(paged, subscriber);
+      check_batches(subscriber);
+      EXPECT_NE(subscriber.feed->is_live(), subscriber.feed->is_removed());
+    }
+    EXPECT_EQ(thread->live().router().held_events(), 0U);
+    subscribers.clear();
+    EXPECT_EQ(thread->live().router().route_count(), 0U);
+    EXPECT_TRUE(thread->live().router().filters().is_empty());
+  }
+
+ private:
+  void take_step() {
+    const std::size_t what = below(100);
+    if (what < 33) {
+      publish_some();
+    } else if (what < 41 || subscribers.empty()) {
+      subscribe_one();
+    } else if (what < 43) {
+      remove(kTopics.at(below(kTopics.size() - 1)));
+    } else if (what < 46) {
+      alone.tick(150);
+    } else if (what < 51 && !log.empty()) {
+      // Often the last one of a batch.
+      remove_event(below(2) == 0 ? log.back() : log.at(below(log.size())));
+    } else if (what < 69) {
+      disturb(*std::next(subscribers.begin(), static_cast<std::ptrdiff_t>(below(subscribers.size()))));
+    } else if (what < 76) {
+      run();
+      for (const Subscriber& subscriber : subscribers) { check_batches(subscriber); }
+    } else {
+      for (std::size_t count = below(6); count > 0; --count) { below(3) == 0 ? run_core() : step_net(); }
+    }
+  }
+
+  void let_all_catch_up() {
+    for (Subscriber& subscriber : subscribers) {
+      give_credit(subscriber, 1'000'000);
+      subscriber.drain();
+    }
+    run();
+    // A reader whose last read found no room continues after a pause.
+    while (thread->turns()->waiting() > 0) {
+      net.restart();
+      ASSERT_EQ(net.run_one(), 1U);
+      run();
+    }
+  }
+
+  /// Of the events that pages return, it has exactly those that it wants. No gap excuses any of them.
+  void check_against(const std::set<Position>& paged, const Subscriber& subscriber) const {
+    for (const Position position : paged) {
+      const Stored& event = stored_at(position);
+      ASSERT_FALSE(event.is_removed) << position.value;
+      ASSERT_EQ(std::ranges::binary_search(subscriber.got, position), wants(subscriber, event)) << position.value;
+    }
+    for (const Gap& gap : subscriber.gaps) { ASSERT_NE(gap.topic, kTopics.back()) << "it loses nothing"; }
+  }
+
   std::size_t below(std::size_t end) { return dice() % end; }
   std::string any_topic() { return kTopics.at(below(kTopics.size())); }
 
@@ -418,17 +615,41 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
                .id = std::to_string(id),
                .body = std::string(id % 5 == 0 ? 6000 : 5, 'x'),
                .key = "k" + std::to_string(id % 3)};
+      for (const char* const name : {"shop", "status"}) {
+        if (below(3) > 0) { event.headers.emplace_back(name, std::to_string(below(3))); }
+      }
       event.closes = event.topic == "c" && id % 17 == 0;
     }
     publish(events, events.size() > 1 && below(4) > 0 ? Marks::batch : Marks::none);
   }
 
+  EventFilter any_filter() {
+    EventFilter filter;
+    const std::size_t kind = below(6);
+    for (std::size_t count = kind == 0 || kind == 1 ? 1 + below(2) : 0; count > 0; --count) {
+      filter.keys.insert("k" + std::to_string(below(4)));
+    }
+    for (std::size_t count = kind == 1 || kind == 2 ? 1 + below(3) : 0; count > 0; --count) {
+      EventFilter::Values& wanted = filter.headers[below(2) == 0 ? "shop" : "status"];
+      wanted.insert(std::to_string(below(3)));
+    }
+    return filter;
+  }
+
   void subscribe_one() {
-    const std::vector<std::vector<std::string>> selectors{{any_topic()}, {"a/*"}, {"*/1"}, {"**"}, {"a/1", "a/**"}};
+    const std::vector<std::vector<std::string>> selectors{{any_topic()}, {"d"},  {"a/*"},
+                                                          {"*/1"},       {"**"}, {"a/1", "a/**"}};
     const auto& patterns = selectors.at(below(selectors.size()));
     const auto credit = below(3) == 0 ? std::optional<std::uint64_t>(below(5)) : std::nullopt;
-    const auto key = below(3) == 0 ? std::optional("k" + std::to_string(below(3))) : std::nullopt;
-    subscribe(patterns, FromLatest{}, credit, key);
+    if (below(4) > 0) {
+      subscribe(patterns, FromLatest{}, credit, any_filter());
+      return;
+    }
+    const std::set<Position> paged = read_pages();
+    Subscriber& subscriber = subscribe(patterns, FromEarliest{}, credit, any_filter());
+    for (const Stored& event : log) {
+      if (!paged.contains(event.position)) { subscriber.gone_at_start.insert(event.position); }
+    }
   }
 
   void disturb(Subscriber& subscriber) {
@@ -461,7 +682,7 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
     EXPECT_LE(subscriber.got.size(), subscriber.credit.value_or(kNoLimit));
   }
 
-  /// a/1 has partitions, a/2 keeps few events, b/1 expires, and c is closed now and then.
+  /// a/1 has partitions, a/2 keeps few events, b/1 expires, and c is closed now and then. Only d is never deleted.
   void configure() {
     alone.write(wire::TopicChange{.topic = "a/1", .settings = {}, .partitions = 3});
     wire::TopicChange retention{.topic = "a/2", .settings = {}};
@@ -473,54 +694,33 @@ class LiveProperty : public LiveDelivery, public testing::WithParamInterface<std
     run_core();
   }
 
-  const std::vector<std::string> kTopics{"a/1", "a/2", "b/1", "c"};
-  std::mt19937_64 dice{test::seed_or(0) + GetParam()};
+  const std::vector<std::string> kTopics{"a/1", "a/2", "b/1", "c", "d"};
+  std::mt19937_64 dice;
   std::size_t id_count = 0;
 };
 
-TEST_P(LiveProperty, EachSubscriberGetsEveryEventOnceAndInOrderOrAGapAndEachBatchWhole) {
-  if (GetParam() % 2 == 0) { limit_channels(10 + below(60)); }
-  configure();
-  for (int step = 0; step < 600; ++step) {
-    const std::size_t what = below(100);
-    if (what < 35) {
-      publish_some();
-    } else if (what < 41 || subscribers.empty()) {
-      subscribe_one();
-    } else if (what < 43) {
-      remove(any_topic());
-    } else if (what < 46) {
-      alone.tick(150);
-    } else if (what < 65) {
-      disturb(*std::next(subscribers.begin(), static_cast<std::ptrdiff_t>(below(subscribers.size()))));
-    } else if (what < 70) {
-      run();
-      for (const Subscriber& subscriber : subscribers) { check_batches(subscriber); }
-    } else {
-      for (std::size_t count = below(6); count > 0; --count) { below(3) == 0 ? run_core() : step_net(); }
-    }
-  }
-  for (Subscriber& subscriber : subscribers) {
-    give_credit(subscriber, 1'000'000);
-    subscriber.drain();
-  }
-  run();
-  // A reader whose last read found no room continues after a pause.
-  while (thread->turns()->waiting() > 0) {
-    net.restart();
-    ASSERT_EQ(net.run_one(), 1U);
-    run();
-  }
-  for (const Subscriber& subscriber : subscribers) {
-    check_complete(subscriber);
-    check_batches(subscriber);
-    EXPECT_NE(subscriber.feed->is_live(), subscriber.feed->is_removed());
-  }
-  EXPECT_EQ(thread->live().router().held_events(), 0U);
-  subscribers.clear();
-  EXPECT_EQ(thread->live().router().route_count(), 0U);
+class LiveProperty : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(LiveProperty, EachSubscriberGetsWhatItsFilterSelectsOnceAndInOrderOrAGapAndEachBatchWhole) {
+  LiveHistory(test::seed_or(0) + GetParam()).play();
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, LiveProperty, testing::Range<std::uint64_t>(1, 13));
+
+TEST(LiveMistakes, ThePropertyNoticesEach) {
+  // Most are noticed with the first seed.
+  constexpr std::uint64_t kSeedsMax = 40;
+  for (const sim::MutantRow& mistake : sim::woven_mistakes()) {
+    testing::TestPartResultArray failures;
+    for (std::uint64_t seed = 1; seed <= kSeedsMax && failures.size() == 0; ++seed) {
+      const testing::ScopedFakeTestPartResultReporter reporter(&failures);
+      delivery_mistake = mistake.name;
+      LiveHistory(seed).play();
+      delivery_mistake = {};
+    }
+    ASSERT_GT(failures.size(), 0) << mistake.name << " survives: " << mistake.what;
+    RecordProperty(std::string(mistake.name), failures.GetTestPartResult(0).summary());
+  }
+}
 
 }  // namespace
 }  // namespace weir::broker::http

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Weaves deliberate mistakes into a copy of the product's sources, where each can be switched on (README.md).
 
-    weave.py COPY   from the root of the sources; writes the C++ files of FOLDERS, with the mistakes of TABLE, to COPY
+    weave.py COPY           from the sources' root; writes the C++ files of FOLDERS, with TABLE's mistakes, to COPY
+    weave.py COPY delivery  the same for DELIVERY_TABLE, and only the files that it names
 """
 
 import json
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 TABLE = "tests/sim/mutants/mistakes.diff"
+DELIVERY_TABLE = "tests/broker/delivery_mistakes.diff"
 FOLDERS = ("raft", "broker/core")
 ROW = re.compile(
     r"#.*\n|\n"
@@ -149,22 +151,26 @@ def write_changed(copy: Path, files: dict[str, str]) -> None:
             path.unlink()
 
 
-def copy_of(root: Path) -> tuple[dict[str, str], list[Error]]:
+def copy_of(root: Path, table: str = TABLE) -> tuple[dict[str, str], list[Error]]:
     """The files of the copy, by their names, and what is wrong with the table."""
-    paths = [path for folder in FOLDERS for path in sorted((root / folder).rglob("*.?pp"))]
+    mistakes, places, unread = read((root / table).read_text(encoding="utf-8"))
+    if table == TABLE:
+        paths = [path for folder in FOLDERS for path in sorted((root / folder).rglob("*.?pp"))]
+    else:
+        paths = [root / place.file for place in places]
     sources = {path.relative_to(root).as_posix(): path.read_text(encoding="utf-8") for path in paths}
-    mistakes, places, unread = read((root / TABLE).read_text(encoding="utf-8"))
     woven, misfits = weave(places, sources)
     return {**woven, "woven_mistakes.cpp": list_of(mistakes)}, sorted(unread + misfits)
 
 
 def main(arguments: list[str]) -> int:
-    if len(arguments) != 1:
+    if not arguments or arguments[1:] not in ([], ["delivery"]):
         print(__doc__)
         return 2
-    files, errors = copy_of(Path())
+    table = DELIVERY_TABLE if arguments[1:] else TABLE
+    files, errors = copy_of(Path(), table)
     for line, text in errors:
-        print(f"{TABLE}:{line}: error: {text}", file=sys.stderr)
+        print(f"{table}:{line}: error: {text}", file=sys.stderr)
     if not errors:
         write_changed(Path(arguments[0]), files)
     return 1 if errors else 0

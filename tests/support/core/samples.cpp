@@ -25,6 +25,7 @@ raft::Bytes bytes_of(const Request& request) {
     view.source = event.source;
     view.key = event.key;
     view.body = event.body;
+    for (const auto& [name, value] : event.headers) { view.headers.push_back({name, value}); }
     if (event.closes) { view.headers.push_back({values::kLastMark, ""}); }
     builder.add(event.due.empty() ? view : in_envelope(view, event.due));
     if (event.takes != 0) { builder.take(Position{event.takes}); }

@@ -32,6 +32,7 @@ struct Event {
   std::string due{};        ///< of a delayed event: due_after() or due_at()
   std::uint64_t takes = 0;  ///< the position of the delayed event that it replaces; 0 = none
   bool closes = false;      ///< it is the last of its topic
+  std::vector<std::pair<std::string, std::string>> headers{};
 };
 
 struct Request {
