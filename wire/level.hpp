@@ -67,6 +67,7 @@ enum class Level : std::uint16_t {
   erased_keys = 7,         ///< TopicAction::erase_key
   escaped_ids = 7,         ///< SenderFlag::escaped_ids
   held_keys = 8,           ///< the frame HoldReport, without which a leader lets held keys expire
+  exact_floors = 8,        ///< a floor may lie within an entry; erased keys leave topics that are not compacted
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
   refused_commits = 8,     ///< TransactionState::refused
   removed_events = 8,      ///< TopicAction::remove_events

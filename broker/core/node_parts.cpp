@@ -89,7 +89,8 @@ Packing::Uses Node::Parts::for_packs(Disk& disk, PeerNetwork& network, const Clo
           .network = network,
           .clock = clock,
           .room = [this] { return writes.room(); },
-          .has_busy_publishers = [this] { return fetching.pace.is_busy(); }};
+          .has_busy_publishers = [this] { return fetching.pace.is_busy(); },
+          .trimmed_to = [this](raft::Index index) { return chores.retention.erase_to(index); }};
 }
 
 Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
@@ -123,7 +124,7 @@ Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clo
                  .life = parts.life,
                  .refuses_writes = [&parts] { return !parts.why_writes_refused().empty(); }}),
       settings(parts.self, parts.members, parts.roster, parts.life),
-      retention(parts.self, settings, parts.state, parts.replica, parts.fetching.packs, parts.packing.proposals(),
+      retention(parts.self, settings, parts.state, parts.replica, parts.fetching.log, parts.fetching.packs, parts.packing.proposals(),
                 parts.packing.sweeps(), parts.log_time, clock),
       coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write),
       transactions({.reading = parts.fetching.for_envelopes(parts),

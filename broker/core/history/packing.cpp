@@ -22,7 +22,7 @@ Packing::Packing(const Uses& uses)
       sweeps_{{{kScheduleTopic, uses.self.config().packs, uses.state, uses.clock},
                {kStagingTopic, uses.self.config().packs, uses.state, uses.clock}}},
       purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_,
-              sweeps_, uses.network, uses.clock) {}
+              sweeps_, uses.trimmed_to, uses.network, uses.clock) {}
 
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =

@@ -39,6 +39,7 @@ class Packing {
     std::function<storage::DiskSpace()> room;
     /// ReadPace::is_busy.
     std::function<bool()> has_busy_publishers;
+    Purges::TrimmedTo trimmed_to;
   };
   explicit Packing(const Uses& uses);
 

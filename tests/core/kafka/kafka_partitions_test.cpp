@@ -142,7 +142,7 @@ TEST_P(PartitionsTest, DeletedRecordsAreHiddenAtOnceAndThenRemoved) {
   EXPECT_EQ(truncate(3), "done");
   EXPECT_EQ(one.node->partitions(Lines{"t$1"}).partitions.at(0).info.first_offset, Offset{3});
   one.pass_ms(3'000);
-  EXPECT_EQ(read("t"), (Lines{"t$1 2", "t$1 3", "t$1 4", "t$1 5"}));
+  EXPECT_EQ(read("t"), (Lines{"t$1 3", "t$1 4", "t$1 5"}));
   EXPECT_EQ(truncate(6), "done");
   one.pass_ms(3'000);
   EXPECT_EQ(read("t"), Lines{});

@@ -11,16 +11,6 @@ constexpr std::size_t kPurgeWaitersMax = 16;
 /// A member that is connected, but has answered no poll for this long, counts as unreachable.
 constexpr std::uint64_t kPollSilenceUs = 4'000'000;
 
-/// EnvelopeSweep::erase_to for all of them.
-[[nodiscard]] std::optional<raft::Index> swept_to(EnvelopeSweeps& sweeps, raft::Index index) {
-  std::optional<raft::Index> last = index;
-  for (EnvelopeSweep& sweep : sweeps) {
-    const auto own = sweep.erase_to(index);
-    last = last && own ? std::max(last, own) : std::nullopt;
-  }
-  return last;
-}
-
 }  // namespace
 
 std::expected<void, ChangeRefusal> Purges::admit() const {
@@ -71,7 +61,7 @@ void Purges::tick() {
   }
   // A caller who is answered may call again at once.
   for (Waiter& waiter : std::exchange(waiters_, {})) {
-    if (!waiter.erase_to) { waiter.erase_to = swept_to(sweeps_, waiter.index); }
+    if (!waiter.erase_to) { waiter.erase_to = end_of_erasure(waiter.index); }
     if (waiter.erase_to) { proposals_.erase_to(*waiter.erase_to); }
     Purged purged = progress(waiter);
     if (purged.pending.empty() || clock_.steady_us() >= waiter.deadline_us) {
@@ -81,6 +71,15 @@ void Purges::tick() {
     }
   }
   if (waiters_.empty()) { heard_.clear(); }
+}
+
+std::optional<raft::Index> Purges::end_of_erasure(raft::Index index) {
+  std::optional<raft::Index> last = trimmed_to_(index);
+  for (EnvelopeSweep& sweep : sweeps_) {
+    const auto own = sweep.erase_to(index);
+    last = last && own ? std::max(last, own) : std::nullopt;
+  }
+  return last;
 }
 
 Purged Purges::progress(const Waiter& waiter) const {

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/consensus/members.hpp"
@@ -23,9 +25,12 @@ namespace weir::broker {
 
 class Purges : public Task {
  public:
+  /// RetentionProposals::erase_to.
+  using TrimmedTo = std::function<std::optional<raft::Index>(raft::Index)>;
+
   Purges(const Self& self, const Members& members, const Roster& roster, const Levels& levels, const Replica& replica,
          const LocalState& state, const Erasure& erasure, PackProposals& proposals, EnvelopeSweeps& sweeps,
-         PeerNetwork& network, const Clock& clock)
+         TrimmedTo trimmed_to, PeerNetwork& network, const Clock& clock)
       : self_(self),
         members_(members),
         roster_(roster),
@@ -35,6 +40,7 @@ class Purges : public Task {
         erasure_(erasure),
         proposals_(proposals),
         sweeps_(sweeps),
+        trimmed_to_(std::move(trimmed_to)),
         network_(network),
         clock_(clock) {}
 
@@ -51,13 +57,15 @@ class Purges : public Task {
     std::uint64_t since_us = 0;
     std::uint64_t deadline_us = 0;
     PurgeDone done;
-    std::optional<raft::Index> erase_to = {};  ///< EnvelopeSweep::erase_to; empty = not known yet
+    std::optional<raft::Index> erase_to = {};  ///< empty = not known yet
   };
   struct Heard {
     raft::Index erased_to;
     std::uint64_t at_us = 0;
   };
 
+  /// How far the log must be erased for a purge up to this entry. Empty while floors have yet to rise for it.
+  [[nodiscard]] std::optional<raft::Index> end_of_erasure(raft::Index index);
   void abandon(const std::string& why);
   [[nodiscard]] std::expected<void, ChangeRefusal> admit() const;
   [[nodiscard]] Purged progress(const Waiter& waiter) const;
@@ -71,6 +79,7 @@ class Purges : public Task {
   const Erasure& erasure_;
   PackProposals& proposals_;
   EnvelopeSweeps& sweeps_;
+  TrimmedTo trimmed_to_;
   PeerNetwork& network_;
   const Clock& clock_;
   std::vector<Waiter> waiters_;

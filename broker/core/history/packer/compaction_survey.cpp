@@ -186,7 +186,7 @@ void CompactionSurvey::take(const std::vector<KeyScan::Event>& events, std::size
   finding.cleaned.add(wire::PositionSet(std::move(cleaned)));
 }
 
-/// Retention removes whole entries, so the bound is the beginning of a pack and not an event.
+/// Retention may remove whole entries, so the bound is the beginning of a pack and not an event.
 bool CompactionSurvey::keeps_held(std::string_view topic) {
   const auto held = result_.cleared.find(topic);
   if (held == result_.cleared.end()) { return false; }

@@ -81,7 +81,9 @@ PackSurvey::KeptEvents PackSurvey::count_events(std::span<const storage::packs::
   KeptEvents kept;
   for (const storage::packs::Slice& slice : slices) {
     const Offset first = std::max(slice.first_offset, rules_->first_offset(slice));
-    const std::uint64_t count = first > slice.last_offset ? 0 : std::min(slice.count, slice.last_offset - first + 1);
+    // Holes hide how many events lie below the floor, but the first one does.
+    const std::uint64_t count_max = slice.count - (first > slice.first_offset ? 1 : 0);
+    const std::uint64_t count = first > slice.last_offset ? 0 : std::min(count_max, slice.last_offset - first + 1);
     const std::uint64_t weight = slice.body_bytes + (slice.count * kRowWeight);
     const std::uint64_t gone_bodies = slice.body_bytes * (slice.count - count) / slice.count;
     kept.all_weight += weight;

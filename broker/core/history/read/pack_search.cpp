@@ -14,14 +14,34 @@ namespace {
 constexpr std::size_t kPacksPerFloor = 32;
 /// The same for a skim, which reads only directories.
 constexpr std::size_t kPacksPerSkim = 64;
+/// To find the size of a topic's holes takes the directories of all its packs. With more, it is estimated.
+constexpr std::size_t kPacksPerRecount = 256;
 
 /// Walks along a topic's events from its floor, until one may stay.
 class FloorWalk {
  public:
-  FloorWalk(const PackedLimits& limits, Offset first_kept) : limits_(limits), first_kept_(first_kept) {
+  /// `all_holes_bytes`, if it is known, goes with the first hole.
+  FloorWalk(const PackedLimits& limits, Offset first_kept, std::optional<std::uint64_t> all_holes_bytes)
+      : limits_(limits), first_kept_(first_kept), all_holes_bytes_(all_holes_bytes) {
     found_.floor = {.topic = limits.topic, .first_offset = limits.from, .from = limits.from};
   }
 
+  /// `packs` are the places of those that may have the topic.
+  [[nodiscard]] PackResult<PackedFloor> run(const Shelf& shelf, const std::vector<std::size_t>& packs) {
+    std::size_t passed = 0;
+    for (const std::size_t number : packs) {
+      if (shelf.packs[number].row.last_position < limits_.removed_to) { continue; }
+      const auto is_found = pass(shelf.packs[number]);
+      if (!is_found) { return std::unexpected(is_found.error()); }
+      ++passed;
+      if (*is_found || (passed >= kPacksPerFloor && found_.floor.first_offset > limits_.from)) { return found_; }
+    }
+    found_.is_last = true;
+    return found_;
+  }
+  [[nodiscard]] bool has_passed_hole() const { return found_.floor.first_offset - limits_.from > events_; }
+
+ private:
   /// True: the floor is found.
   [[nodiscard]] PackResult<bool> pass(const BuiltPack& pack) {
     auto open = OpenPack::open(pack);
@@ -31,7 +51,9 @@ class FloorWalk {
     for (const OpenPack::Slice& slice : slices->rows) {
       if (slice.last_offset < limits_.from || slice.last_position <= limits_.created_after) { continue; }
       if (goes_whole(slice)) {
+        ends_entry_ = false;
         remove(slice.last_offset, slice.last_position, hole_bytes(slice.last_offset, slice.count) + slice.body_bytes);
+        events_ += slice.count;
         continue;
       }
       if (stays_whole(slice)) { return stop_at(first_of(slice)); }
@@ -40,14 +62,13 @@ class FloorWalk {
       for (const OpenPack::Event& event : *events) {
         if (event.offset < limits_.from) { continue; }
         if (!goes(event)) { return stop_at(event); }
+        ends_entry_ = goes_with_entry(event) || is_beyond_bytes(event);
         remove(event.offset, event.position, hole_bytes(event.offset, 1) + event.body.size());
+        ++events_;
       }
     }
     return false;
   }
-  [[nodiscard]] const PackedFloor& found() const { return found_; }
-
- private:
   [[nodiscard]] static OpenPack::Event first_of(const OpenPack::Slice& slice) {
     return {.offset = slice.first_offset, .position = slice.first_position, .time_ms = slice.first_time_ms};
   }
@@ -61,13 +82,20 @@ class FloorWalk {
   [[nodiscard]] bool stays_whole(const OpenPack::Slice& slice) const {
     return found_.floor.first_offset == limits_.from && slice.first_offset >= limits_.from && !goes(first_of(slice));
   }
+  [[nodiscard]] bool goes_with_entry(const OpenPack::Event& event) const {
+    return (ends_entry_ || !limits_.is_exact) && found_.floor.first_offset > limits_.from &&
+           event.entry_offset < found_.floor.first_offset;
+  }
   [[nodiscard]] bool goes(const OpenPack::Event& event) const {
-    const bool entry_goes = found_.floor.first_offset > limits_.from && event.entry_offset < found_.floor.first_offset;
-    return entry_goes || event.time_ms < limits_.before_ms ||
+    return goes_with_entry(event) || event.time_ms < limits_.before_ms ||
            (is_beyond_size(event) && event.position <= limits_.cleared_to);
   }
   [[nodiscard]] bool is_beyond_size(const OpenPack::Event& event) const {
-    return event.offset < first_kept_ || found_.floor.bytes < limits_.excess_bytes;
+    return event.offset < first_kept_ || is_beyond_bytes(event);
+  }
+  /// Without compaction, an event stays if the holes before it are the whole excess.
+  [[nodiscard]] bool is_beyond_bytes(const OpenPack::Event& event) const {
+    return found_.floor.bytes + (limits_.packed_bytes ? hole_bytes(event.offset, 1) : 0) < limits_.excess_bytes;
   }
   bool stop_at(const OpenPack::Event& event) {
     found_.oldest_ms = event.time_ms;
@@ -76,7 +104,9 @@ class FloorWalk {
   }
   /// What the holes count between the floor so far and `last`, if there are `count` events.
   [[nodiscard]] std::uint64_t hole_bytes(Offset last, std::uint64_t count) const {
-    return (last.next() - found_.floor.first_offset - count) * limits_.hole_bytes;
+    const std::uint64_t holes = last.next() - found_.floor.first_offset - count;
+    if (!all_holes_bytes_) { return holes * limits_.hole_bytes; }
+    return holes == 0 || has_passed_hole() ? 0 : *all_holes_bytes_;
   }
   void remove(Offset last, Position position, std::uint64_t bytes) {
     found_.floor.first_offset = last.next();
@@ -86,7 +116,10 @@ class FloorWalk {
 
   const PackedLimits& limits_;
   Offset first_kept_;  ///< by the limit of the count
+  std::optional<std::uint64_t> all_holes_bytes_;
   PackedFloor found_;
+  std::uint64_t events_ = 0;  ///< that go
+  bool ends_entry_ = false;   ///< the limit of bytes has taken an event, and takes the rest of its entry
 };
 
 /// A pack, and the slices that one topic has in it.
@@ -128,6 +161,26 @@ struct TopicInPack {
     }
   }
   return nearest;
+}
+
+/// The size of the bodies that the packs have of a topic from its floor on.
+[[nodiscard]] PackResult<std::uint64_t> retained_bytes(const Shelf& shelf, const std::vector<std::size_t>& packs,
+                                                       const PackedLimits& limits) {
+  std::uint64_t bytes = 0;
+  for (const std::size_t place : packs) {
+    auto opened = open_topic_in(shelf, place, {limits.topic, limits.created_after});
+    if (!opened) { return std::unexpected(std::move(opened.error())); }
+    for (const OpenPack::Slice& slice : opened->slices.rows) {
+      if (slice.first_offset >= limits.from) {
+        bytes += slice.body_bytes;
+      } else if (slice.last_offset >= limits.from) {
+        const auto events = opened->pack.events(slice);
+        if (!events) { return std::unexpected(events.error()); }
+        for (const OpenPack::Event& event : *events) { bytes += event.offset >= limits.from ? event.body.size() : 0; }
+      }
+    }
+  }
+  return bytes;
 }
 
 /// False: it has reached a slice that may have a timestamp of at least `time_ms`.
@@ -204,23 +257,24 @@ PackResult<Position> find_time(const Shelf& shelf, std::uint64_t time_ms) {
 
 PackResult<PackedFloor> find_floor(const Shelf& shelf, const PackedLimits& limits) {
   Offset first_kept = limits.first_kept;
-  if (first_kept > limits.from) {
+  if (first_kept > limits.from && !limits.is_exact) {
     const auto kept = find_offset(shelf, {limits.topic, limits.created_after}, first_kept);
     if (!kept) { return std::unexpected(kept.error()); }
     if (*kept) { first_kept = (*kept)->entry_offset; }
   }
   const auto packs = packs_with_topic(shelf, limits.topic);
   if (!packs) { return std::unexpected(packs.error()); }
-  FloorWalk walk(limits, first_kept);
-  std::size_t passed = 0;
-  for (const std::size_t number : *packs) {
-    if (shelf.packs[number].row.last_position < limits.removed_to) { continue; }
-    const auto is_found = walk.pass(shelf.packs[number]);
-    if (!is_found) { return std::unexpected(is_found.error()); }
-    ++passed;
-    if (*is_found || (passed >= kPacksPerFloor && walk.found().floor.first_offset > limits.from)) { break; }
+  FloorWalk walk(limits, first_kept, std::nullopt);
+  auto found = walk.run(shelf, *packs);
+  if (!found || !walk.has_passed_hole() || !limits.packed_bytes || packs->size() > kPacksPerRecount) { return found; }
+  if (limits.packed_to != shelf.last_position) {
+    return PackedFloor{.floor = {.topic = limits.topic, .first_offset = limits.from, .from = limits.from}};
   }
-  return walk.found();
+  // A removed event may be far from the average size, and a limit of bytes would be off by that for good.
+  const auto retained = retained_bytes(shelf, *packs, limits);
+  if (!retained) { return std::unexpected(retained.error()); }
+  const std::uint64_t all_holes_bytes = *limits.packed_bytes - std::min(*limits.packed_bytes, *retained);
+  return FloorWalk(limits, first_kept, all_holes_bytes).run(shelf, *packs);
 }
 
 }  // namespace weir::broker

@@ -13,8 +13,11 @@ constexpr std::size_t kPackedTopicsMax = 256;
 /// Packed claims end in so many steps during the time that they are kept, and at most once a second.
 constexpr std::uint64_t kClaimSteps = 1000;
 constexpr std::uint64_t kClaimStepMsMin = 1000;
-/// If compaction has left nothing of a topic in the packs, its floor waits for the next cut. It is looked at this
-/// often.
+/// One look has the entries of so many events read, for the floors within them. That takes about a millisecond.
+constexpr std::uint64_t kInnerEventsMax = std::uint64_t{1} << 18U;
+/// What each such floor counts besides, so that they fit into one RETAIN entry.
+constexpr std::uint64_t kEventsPerInnerFloor = kInnerEventsMax / wire::kFloorsMax;
+/// A topic that has only holes left in the packs, and nothing to lose in the log, is looked at this often.
 constexpr std::uint64_t kHolePauseMs = std::uint64_t{10} * 60 * 1000;
 /// A leap of log time stops counting by itself. So a topic that it holds up is looked at so often in its time of
 /// retention, and at least as often as one with a hole.
@@ -52,6 +55,7 @@ void RetentionWatch::clear() {
   queue_.clear();
   known_ = {};
   by_age_.clear();
+  owed_.clear();
 }
 
 void RetentionWatch::changed(TopicId topic) {
@@ -152,15 +156,16 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   wire::RetainEntry due{
       .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = packed_claims_due()};
   std::vector<TopicId> again;
-  while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax) {
+  std::uint64_t inner_events = 0;
+  while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax &&
+         inner_events < kInnerEventsMax) {
+    if (next_of_all_ && state_.level() >= wire::Level::exact_floors) { owed_[*next_of_all_] = Offset{kNumberLimit}; }
     const auto topic = next();
     if (!topic) { break; }
     --topics_max;
+    update_owed(*topic);
     if (const Offset floor = look(*topic, old); floor > state_.topics()[*topic].first_offset) {
-      due.floors.push_back(
-          state_.level() >= wire::Level::packs
-              ? state_.topics().floor_at(*topic, floor)
-              : wire::Floor{.topic = std::string(state_.topics()[*topic].name), .first_offset = floor});
+      inner_events += add_floor(*topic, floor, due);
       again.push_back(*topic);
     }
   }
@@ -169,6 +174,40 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   for (const TopicId topic : again) { changed(topic); }
   const bool anything = !due.floors.empty() || due.claims_before != raft::Index{} || due.claims_before_ms != 0;
   return anything ? std::optional(std::move(due)) : std::nullopt;
+}
+
+std::uint64_t RetentionWatch::add_floor(TopicId topic, Offset floor, wire::RetainEntry& due) {
+  if (state_.level() < wire::Level::packs) {
+    due.floors.push_back({.topic = std::string(state_.topics()[topic].name), .first_offset = floor});
+    return 0;
+  }
+  const auto kept = state_.events().part_at(topic, floor);
+  if (!kept || kept->part.first_offset == floor) {
+    due.floors.push_back(floor_between_entries(state_, topic, floor));
+    return 0;
+  }
+  std::vector<InnerFloor>& of_entry = inner_[kept->log_index];
+  of_entry.push_back({.topic = topic, .first_offset = floor});
+  return kEventsPerInnerFloor +
+         (of_entry.size() == 1 ? state_.events().find_head(kept->first_position)->stored_count : 0);
+}
+
+Offset RetentionWatch::first_kept(TopicId topic, const RetentionLimits& own) const {
+  const Offset next = state_.events().next_offset(topic);
+  return std::max(Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
+                  state_.kafka().notes.deleted_before(state_.topics()[topic].name));
+}
+
+/// What is owed never grows, or a busy topic would never catch up.
+void RetentionWatch::update_owed(TopicId topic) {
+  const auto owed = owed_.find(topic);
+  if (owed == owed_.end()) { return; }
+  const Topic row = state_.topics()[topic];
+  // A tombstone that is younger than the minimum lag holds the floor for as long as that says.
+  const bool may_stay = row.removed || (cleared_to(topic) != Position{kNumberLimit} &&
+                                        state_.kafka().notes.in_effect()->of(row.name).min_lag_ms != 0);
+  owed->second = std::min(owed->second, may_stay ? Offset{} : first_kept(topic, limits_for(topic)));
+  if (row.first_offset >= owed->second) { owed_.erase(owed); }
 }
 
 Offset RetentionWatch::look(TopicId topic, Position old) {
@@ -199,29 +238,27 @@ Offset RetentionWatch::look(TopicId topic, Position old) {
   return floor;
 }
 
-/// Requires a topic that begins in the log. What Kafka's clients have deleted counts too.
+/// Requires a topic that begins in the log. A limit of bytes removes whole entries.
 Offset RetentionWatch::floor_for_size(TopicId topic, const RetentionLimits& own) const {
-  const Offset next = state_.events().next_offset(topic);
-  const Offset deleted_before = state_.kafka().notes.deleted_before(state_.topics()[topic].name);
   Offset floor = state_.topics()[topic].first_offset;
-  if (own.count > 0 && next.value > own.count) {
-    floor = std::max(floor, whole_entry(state_, topic, Offset{next.value - own.count}));
+  if (const Offset kept = first_kept(topic, own); kept > floor) {
+    floor = state_.level() >= wire::Level::exact_floors ? kept : std::max(floor, whole_entry(state_, topic, kept));
   }
-  if (own.bytes > 0 && state_.events().kept_bytes(topic) > own.bytes) {
+  if (own.bytes > 0 && logged_bytes(state_, topic) > own.bytes) {
     floor = std::max(floor, state_.events().first_offset_within(topic, own.bytes));
   }
-  return deleted_before > floor ? std::max(floor, whole_entry(state_, topic, deleted_before)) : floor;
+  return floor;
 }
 
 Offset RetentionWatch::look_at_envelopes(TopicId topic) {
   const Topic& envelopes = state_.topics()[topic];
-  const Offset first_kept = envelopes_from_[std::string(envelopes.name)];
-  if (first_kept <= envelopes.first_offset) { return {}; }
-  if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, first_kept); }
+  const Offset kept = envelopes_from_[std::string(envelopes.name)];
+  if (kept <= envelopes.first_offset) { return {}; }
+  if (state_.events().part_at(topic, envelopes.first_offset)) { return whole_entry(state_, topic, kept); }
   packed_.push_back({.topic = std::string(envelopes.name),
                      .from = envelopes.first_offset,
                      .removed_to = envelopes.removed_to,
-                     .first_kept = first_kept});
+                     .first_kept = kept});
   return {};
 }
 
@@ -241,13 +278,18 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
   PackedLimits limits{.topic = std::string(packed.name),
                       .from = packed.first_offset,
                       .removed_to = packed.removed_to,
-                      .first_kept = Offset{own.count > 0 && next.value > own.count ? next.value - own.count : 0},
+                      .first_kept = first_kept(topic, own),
                       .before_ms = aged_before_ms(own.age_ms),
                       .excess_bytes = own.bytes > 0 && packed.bytes > own.bytes ? packed.bytes - own.bytes : 0,
                       .hole_bytes = packed.bytes / (next - packed.first_offset),
                       .cleared_to = cleared_to(topic),
-                      .created_after = packed.created_after};
-  limits.first_kept = std::max(limits.first_kept, state_.kafka().notes.deleted_before(packed.name));
+                      .created_after = packed.created_after,
+                      .is_exact = state_.level() >= wire::Level::exact_floors};
+  if (limits.is_exact && packed.has_holes && packed.settings.compact != true) {
+    limits.packed_to = state_.built().last_position();
+    const std::uint64_t logged = state_.events().bytes_from(topic, first_after(state_, topic, limits.packed_to));
+    limits.packed_bytes = packed.bytes - std::min(packed.bytes, logged);
+  }
   const std::uint64_t oldest_ms = known(topic).oldest == packed.first_offset ? known(topic).oldest_ms : 0;
   const bool may_be_old = own.age_ms > 0 && (oldest_ms == 0 || oldest_ms < limits.before_ms);
   if (limits.first_kept > limits.from || limits.excess_bytes > 0 || may_be_old) {
@@ -265,14 +307,29 @@ bool RetentionWatch::found(const PackedFloor& packed) {
   known(topic).oldest_ms = packed.oldest_ms;
   const bool has_risen = packed.floor.first_offset > packed.floor.from;
   if (packed.is_held) { hold(topic, {}); }
-  if (!has_risen && packed.oldest_ms == 0 && state_.topics()[topic].has_holes) {
-    watch_age(topic, now_ms_, kHolePauseMs);
+  if (!has_risen && packed.is_last && state_.topics()[topic].has_holes) {
+    look_behind_holes(topic);
   } else if (has_risen || packed.oldest_ms == 0) {
     changed(topic);
   } else {
+    if (!packed.is_held) { owed_.erase(topic); }  // only holes are left of it
     watch_age(topic, packed.oldest_ms, limits_for(topic).age_ms);
   }
   return has_risen;
+}
+
+/// A floor passes holes only together with a later event, and one that begins in the packs stays there.
+void RetentionWatch::look_behind_holes(TopicId topic) {
+  const RetentionLimits own = limits_for(topic);
+  const auto oldest = state_.events().next_part(topic, state_.built().last_position());
+  if (oldest && (first_kept(topic, own) > oldest->part.first_offset || oldest->time_ms < aged_before_ms(own.age_ms) ||
+                 (own.bytes > 0 && state_.events().kept_bytes(topic) > own.bytes))) {
+    cut_to_ = std::max(cut_to_, oldest->log_index);
+    return changed(topic);
+  }
+  owed_.erase(topic);
+  if (oldest && own.age_ms > 0) { return watch_age(topic, oldest->time_ms, own.age_ms); }
+  watch_age(topic, now_ms_, kHolePauseMs);
 }
 
 std::uint64_t RetentionWatch::packed_claims_due() const {

@@ -18,6 +18,7 @@
 
 #include "broker/core/ports/retention_limits.hpp"
 #include "broker/core/state/entries/time_leaps.hpp"
+#include "broker/core/state/query/logged_floors.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "wire/retain_entry.hpp"
 
@@ -28,18 +29,23 @@ struct PackedLimits {
   std::string topic;
   Offset from;                        ///< its floor
   Position removed_to;                ///< Topic::removed_to
-  Offset first_kept;                  ///< events below go, unless they are of the same entry as this one
+  Offset first_kept;                  ///< events below go
   std::uint64_t before_ms = 0;        ///< older events go
   std::uint64_t excess_bytes = 0;     ///< bodies of at least this size go
   std::uint64_t hole_bytes = 0;       ///< what each event that compaction has removed counts: the topic's average
   Position cleared_to{kNumberLimit};  ///< later events go only for their age (RetentionWatch::cleared)
   Position created_after = {};        ///< Topic::created_after
+  bool is_exact = false;              ///< false: the events of the same entry as `first_kept` stay
+  /// What the topic counts up to the position `packed_to`, with its holes. Empty if they count as `hole_bytes`.
+  std::optional<std::uint64_t> packed_bytes = {};
+  Position packed_to = {};
 };
 
 struct PackedFloor {
   wire::Floor floor;            ///< it is `from` if nothing goes
   std::uint64_t oldest_ms = 0;  ///< of the first event that stays; 0 = not known
   bool is_held = false;         ///< that event stays only because of PackedLimits::cleared_to
+  bool is_last = false;         ///< the packs have no event of the topic from this floor on
 };
 
 /// By the name of a whole topic.
@@ -74,6 +80,12 @@ class RetentionWatch {
   [[nodiscard]] std::vector<PackedLimits> take_packed() { return std::exchange(packed_, {}); }
   /// What the packs have said about such a topic. True: the floor should be proposed.
   [[nodiscard]] bool found(const PackedFloor& packed);
+  /// The floors of the last due() that lie within entries, for floors_within().
+  [[nodiscard]] InnerFloors take_inner() { return std::exchange(inner_, {}); }
+  /// How far the log must be packed before some topic's floor can rise; 0 = not at all.
+  [[nodiscard]] raft::Index take_cut() { return std::exchange(cut_to_, {}); }
+  /// Whether all that a limit of count or Kafka's DeleteRecords had ended at the last begin_anew() is below the floors.
+  [[nodiscard]] bool has_caught_up() const { return !next_of_all_ && owed_.empty(); }
 
   // --- A compacted topic with partitions keeps a tombstone beyond its limits of size until no other partition has a
   // value that it deletes (docs/design/state.md#retention-of-keys).
@@ -108,12 +120,19 @@ class RetentionWatch {
   [[nodiscard]] std::optional<TopicId> next();
   /// The offset that the topic should begin with.
   [[nodiscard]] Offset look(TopicId topic, Position old);
+  /// Adds the floor to `due` or to inner_. Returns what reading its entry will cost, as a number of events.
+  [[nodiscard]] std::uint64_t add_floor(TopicId topic, Offset floor, wire::RetainEntry& due);
+  /// By the limit of count, and by what Kafka's clients have deleted.
+  [[nodiscard]] Offset first_kept(TopicId topic, const RetentionLimits& own) const;
+  void update_owed(TopicId topic);
   [[nodiscard]] Offset floor_for_size(TopicId topic, const RetentionLimits& own) const;
   /// Up to where the topic may lose events that are not too old.
   [[nodiscard]] Position cleared_to(TopicId topic) const;
   void hold(TopicId topic, Position packed_to);
   [[nodiscard]] Offset look_at_envelopes(TopicId topic);
   void look_at_packed(TopicId topic, const RetentionLimits& own);
+  /// For a topic that has only holes left in the packs.
+  void look_behind_holes(TopicId topic);
   /// Looks at the topic again when an event of this log time has reached its age.
   void watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms);
   [[nodiscard]] Known& known(TopicId topic);
@@ -127,6 +146,9 @@ class RetentionWatch {
   std::set<std::pair<std::uint64_t, TopicId>> by_age_;  ///< when the oldest event of each will be too old
   std::optional<TopicId> next_of_all_;  ///< after begin_anew(): topics from here on must be looked at too
   std::vector<PackedLimits> packed_;
+  InnerFloors inner_;
+  raft::Index cut_to_;
+  std::map<TopicId, Offset> owed_;  ///< the floors that has_caught_up() waits for
   TopicPositions held_;
   TopicPositions cleared_;
   std::map<std::string, Offset> envelopes_from_;
