@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """A directory and a backup of afda9e1 (level 7, saved state 11) serve what that release served from them (FAULTS 40).
+So do those of level 6 (saved state 10) and level 5 (saved state 9), which abd742a has made while it held that level.
 
-    released_level_7_test.py            the tests
-    released_level_7_test.py --store    prints testdata/level_7.tar.xz.b64, made by $WEIR_RELEASED_BINARY
+    released_level_7_test.py              the tests
+    released_level_7_test.py --store N    prints testdata/level_N.tar.xz.b64, made by $WEIR_RELEASED_BINARY
 
 Everything is stored twice: under `packed/` in packs and a checkpoint, and under `logged/` only in the log behind them.
 """
@@ -20,10 +21,11 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from api_case import ApiCase
 from cluster import Cluster, binary, wait_until
+from confluent_kafka import Producer
 from packing import PACK_SOON, wait_until_packed
 from released_content import content_of
 from releases import highest_level, released
-from transacting import open_transaction, with_kafka
+from transacting import client_settings, open_transaction, stage, with_kafka
 
 PARTS = ("packed", "logged")
 TOPICS = ("orders", "paid", "prices", "answer", "tenants/acme", "sharded")
@@ -40,6 +42,7 @@ def within(old, new):
 
 class Level7(ApiCase):
     maxDiff = None
+    level = 7
 
     def batch(self, part, status):
         events = [{"topic": f"{part}/orders", "data": "first"}, {"topic": f"{part}/paid", "data": "second"}]
@@ -54,7 +57,8 @@ class Level7(ApiCase):
         self.ask(201, "PUT", f"/v1/topics/{part}/paid", {"dedup": "forever", "retention": {"count": 2}})
         self.ask(201, "PUT", f"/v1/topics/{part}/prices", {"compact": True})
         self.ask(201, "PUT", f"/v1/topics/{part}/sharded", {"partitions": 3})
-        self.request("PUT", f"/v1/topics/{part}/tenants/*", {"quota": {"bytes": "1MiB", "tenant": 3}})
+        if self.level >= 6:
+            self.request("PUT", f"/v1/topics/{part}/tenants/*", {"quota": {"bytes": "1MiB", "tenant": 3}})
         for number in range(6):
             publish("orders", {"order": number}, id=f"o-{number}", source="shop")
             publish("paid", number, id=f"p-{number}")
@@ -62,7 +66,7 @@ class Level7(ApiCase):
             publish("sharded", number, key=f"k{number}")
         self.batch(part, 201)
         self.ask(201, "DELETE", f"/v1/keys/{part}/prices", key="k0")
-        publish("answer", "done", last=1)
+        publish("answer", "done", **({"last": 1} if self.level >= 6 else {}))
         publish("tenants/acme", "12345")
         publish("gone", 1)
         self.ask(200, "DELETE", f"/v1/topics/{part}/gone")
@@ -71,7 +75,10 @@ class Level7(ApiCase):
         self.group = part
         self.ask(201, "PUT", self.path(), {"pattern": f"{part}/orders", "order": "key"})
         self.commit(self.claim(max=2))
-        open_transaction(self.cluster, part, f"{part}-kafka", ["a", "b"]).commit_transaction(60)
+        if self.level >= 6:
+            open_transaction(self.cluster, part, f"{part}-kafka", ["a", "b"]).commit_transaction(60)
+        else:
+            stage(Producer(client_settings(self.cluster) | {"enable.idempotence": True}), f"{part}-kafka", ["a", "b"])
         wait_until(lambda: self.ask(200, "GET", f"/v1/topics/{part}/paid")["events"] == 2, 30, "retention has struck")
 
     def served(self):
@@ -86,13 +93,15 @@ class Level7(ApiCase):
                     **{name: shown.get(name) for name in ("next_offset", "settings", "closed")},
                 }
             found[f"group {part}"] = self.ask(200, "GET", f"/v1/groups/{part}")["lag"]
+            if self.level < 6:
+                continue
             usage = f"/v1/usage/{part}/tenants/*"
             wait_until(lambda: self.request("GET", usage).status == 200, 30, "the usage is counted")
             found[usage] = self.ask(200, "GET", usage)
         return found
 
     def print_test_data(self):
-        self.cluster = with_kafka(1, "--segment-bytes", "256KiB")
+        self.cluster = with_kafka(1, "--segment-bytes", "256KiB", "--hold-level", str(self.level))
         (self.broker,) = self.cluster
         self.broker.weir = released()
         self.broker.extra += PACK_SOON
@@ -118,7 +127,7 @@ class Level7(ApiCase):
     def unpack(self):
         self.cluster = self.enterContext(Cluster(1, start=False))
         (self.broker,) = self.cluster
-        with tarfile.open(fileobj=io.BytesIO(content_of("level_7.tar.xz.b64"))) as archive:
+        with tarfile.open(fileobj=io.BytesIO(content_of(f"level_{self.level}.tar.xz.b64"))) as archive:
             archive.extractall(kept := self.cluster.folder / "kept")
         self.expected = json.loads((kept / "served.json").read_text())
         return kept
@@ -136,7 +145,8 @@ class Level7(ApiCase):
             self.assertEqual(self.ask(200, "POST", f"{events}/paid", 0, id="p-0")["offset"], 0, "ids outlive events")
             self.ask(422, "POST", f"{events}/paid", "other", id="p-1")
             self.ask(409, "POST", f"{events}/paid", 1, id="claimed")
-            self.ask(409, "POST", f"{events}/answer", "more")
+            if self.level >= 6:
+                self.ask(409, "POST", f"{events}/answer", "more")
             self.assertTrue(self.ask(200, "POST", f"{events}/later", "due", id="d-1")["duplicate"])
             self.batch(part, 200)
 
@@ -160,8 +170,16 @@ class Level7(ApiCase):
         self.check_before_and_after_a_purge()
 
 
+class Level6(Level7):
+    level = 6
+
+
+class Level5(Level7):
+    level = 5
+
+
 if __name__ == "__main__":
-    if sys.argv[1:] == ["--store"]:
-        Level7().print_test_data()
+    if sys.argv[1:2] == ["--store"]:
+        {"5": Level5, "6": Level6, "7": Level7}[sys.argv[2]]().print_test_data()
     else:
         unittest.main()
