@@ -21,8 +21,8 @@ namespace weir::broker {
 class RetentionProposals : public Task {
  public:
   RetentionProposals(const Self& self, const MemberSettings& settings, const LocalState& state, Replica& replica,
-                     LogReader& log, PackReads& packs, PackProposals& packing, EnvelopeSweeps& sweeps, LogTime& log_time,
-                     const Clock& clock)
+                     LogReader& log, PackReads& packs, PackProposals& packing, EnvelopeSweeps& sweeps,
+                     LogTime& log_time, const Clock& clock)
       : self_(self),
         settings_(settings),
         state_(state),
@@ -45,7 +45,9 @@ class RetentionProposals : public Task {
   /// An entry was applied. Its topics may have events that can be removed.
   void applied(const DecodedEntry& entry, const Applied& applied);
   /// There is more to look at than one tick() does.
-  [[nodiscard]] bool is_behind() const override { return (watch_.is_behind() || has_catching_up_to_do()) && open_searches_ == 0; }
+  [[nodiscard]] bool is_behind() const override {
+    return (watch_.is_behind() || has_catching_up_to_do()) && open_searches_ == 0;
+  }
   void tick() override;
 
   /// For a purge of what was deleted up to an entry: how far the log must be erased. Nothing while a limit of count or
@@ -79,7 +81,7 @@ class RetentionProposals : public Task {
   EnvelopeSweeps& sweeps_;
   LogTime& log_time_;
   const Clock& clock_;
-  RetentionWatch watch_;  ///< learns of changes while this node leads
+  RetentionWatch watch_;   ///< learns of changes while this node leads
   int open_searches_ = 0;  ///< for floors, in the packs and in entries
   CatchingUp catching_up_;
   raft::Index proposed_;  ///< the latest RETAIN entry of this leader; the next one is proposed once it is applied

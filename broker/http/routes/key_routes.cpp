@@ -11,6 +11,7 @@
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/read/subscription.hpp"
+#include "broker/service/write/event_removal.hpp"
 
 namespace weir::broker::http {
 
@@ -61,10 +62,30 @@ Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, 
   co_return response;
 }
 
+/// Below the level of removals they stay, and the first erasure at that level takes them.
+boost::asio::awaitable<std::expected<void, Failure>> remove_erased_events(std::shared_ptr<ClientSession> session,
+                                                                          RemovalRequest asked) {
+  while (true) {
+    auto removed = co_await remove_events(session, asked);
+    if (!removed && removed.error().kind == FailureKind::quota) {
+      removed.error().detail =
+          "the key has left the state, but too many removed events await their erasure; "
+          "run `weir purge`, which takes the rest of its events";
+    }
+    if (!removed && removed.error().kind != FailureKind::older_members) {
+      co_return std::unexpected(std::move(removed.error()));
+    }
+    if (!removed || !removed->next) { co_return std::expected<void, Failure>(); }
+    std::get<RemovalQuery::ByKey>(asked.query.events).rest = std::move(removed->next);
+  }
+}
+
 /// `refusal`: the response to the tombstone. It stands unless the topic is closed, and the caller may manage it.
-Answer erase_key(std::shared_ptr<Connection> connection, wire::TopicChange erasure, std::uint32_t timeout_ms,
+Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std::string key, std::uint32_t timeout_ms,
                  Response refusal) {
-  if (!allows(connection->session()->caller(), wire::Verb::topic, erasure.topic)) { co_return refusal; }
+  if (!allows(connection->session()->caller(), wire::Verb::topic, topic)) { co_return refusal; }
+  wire::TopicChange erasure{.topic = topic, .action = wire::TopicAction::erase_key, .settings = {}};
+  erasure.key = wire::key_hash(key);
   const Written written = co_await write_for(*connection, erasure, timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   if (const auto* const refused = std::get_if<wire::Refused>(&*written)) {
@@ -72,8 +93,15 @@ Answer erase_key(std::shared_ptr<Connection> connection, wire::TopicChange erasu
         refused->kind == wire::RefusalKind::conflict || refused->kind == wire::RefusalKind::level_too_low;
     co_return stands ? std::move(refusal) : to_response(failure_of(*refused, Retry::safe));
   }
+  const wire::TopicSettings& own = std::get<wire::TopicChanged>(*written).settings;
+  if (connection->thread().senders().defaults.in_force(topic, own).compact != true) {
+    RemovalRequest asked{.query = {.topic = topic, .events = RemovalQuery::ByKey{.key = std::move(key)}},
+                         .timeout_ms = timeout_ms};
+    const auto removed = co_await remove_erased_events(connection->session(), std::move(asked));
+    if (!removed) { co_return to_response(removed.error()); }
+  }
   std::string json;
-  JsonObject(json).text("topic", erasure.topic).raw("erased", "true").end();
+  JsonObject(json).text("topic", topic).raw("erased", "true").end();
   co_return json_response(json + '\n');
 }
 
@@ -90,10 +118,10 @@ Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest re
   const HttpLimits& limits = connection->thread().limits();
   const auto shared = shared_fields(*request, *query, limits);
   if (!shared) { co_return response; }
-  wire::TopicChange erasure{.topic = std::move(topic), .action = wire::TopicAction::erase_key, .settings = {}};
-  erasure.key = wire::key_hash(shared->key);
+  std::string key(shared->key);
   const std::uint32_t timeout_ms = timeout_in(request->query, limits.publish_timeout_ms);
-  response = co_await erase_key(std::move(connection), std::move(erasure), timeout_ms, std::move(response));
+  response =
+      co_await erase_key(std::move(connection), std::move(topic), std::move(key), timeout_ms, std::move(response));
   co_return response;
 }
 

@@ -87,15 +87,19 @@ void CompactionSurvey::begin_pass() {
   packs_left_ = shelf_->packs.size();
 }
 
+bool CompactionSurvey::is_surveyed(const OpenPack::Slice& slice) const {
+  const RuleCopy::Named* const topic = rules_->find(slice.topic);
+  return topic != nullptr && (topic->is_compacted || (topic->has_erased_keys && rewrite_ == Rewrite::any_gone)) &&
+         slice.last_offset >= rules_->first_offset(slice);
+}
+
 PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltPack& pack, Finding& finding) {
   auto open = OpenPack::open(pack);
   if (!open) { return std::unexpected(std::move(open.error())); }
   auto slices = open->all_slices();
   if (!slices) { return std::unexpected(slices.error()); }
   result_.survey.rows += kRowsToOpen + slices->rows.size();
-  std::erase_if(slices->rows, [this](const OpenPack::Slice& slice) {
-    return !rules_->is_compacted(slice.topic) || slice.last_offset < rules_->first_offset(slice);
-  });
+  std::erase_if(slices->rows, [this](const OpenPack::Slice& slice) { return !is_surveyed(slice); });
   std::vector<KeyScan::Event> met;
   if (!slices->rows.empty() && left_out_.contains(pack.row.number)) {
     result_.has_left_out = true;
@@ -120,7 +124,7 @@ PackResult<std::vector<KeyScan::Event>> CompactionSurvey::events_of(const BuiltP
   return met;
 }
 
-/// Only the first pass counts sizes, and takes the erased keys.
+/// Only the first pass counts sizes, and takes what is removed or erased. That replaces nothing.
 void CompactionSurvey::meet(const OpenPack::Slice& slice, std::span<const OpenPack::Event> events,
                             std::vector<KeyScan::Event>& met, std::vector<Position>& erased, Finding& finding) {
   const Offset first = rules_->first_offset(slice);
@@ -130,11 +134,13 @@ void CompactionSurvey::meet(const OpenPack::Slice& slice, std::span<const OpenPa
     if (event.offset < first) { continue; }
     const std::uint64_t usage = UsageRecount::size_of(event, topic);
     if (pass_ == 0) { usage_.found(topic.topic, usage); }
-    if (!terms_.erased.empty() && terms_.erased.contains(deleted_key(topic.topic, event.key))) {
+    if (terms_.removed.contains(event.position) ||
+        (!terms_.erased.empty() && terms_.erased.contains(deleted_key(topic.topic, event.key)))) {
       if (pass_ != 0) { continue; }
       erased.push_back(event.position);
       add_usage(finding.replaced_usage, topic.topic, usage);
-    } else if (auto scanned = is_young(event, configs) ? std::nullopt : keys_.meet(event, configs)) {
+    } else if (auto scanned =
+                   !topic.is_compacted || is_young(event, configs) ? std::nullopt : keys_.meet(event, configs)) {
       scanned->partition_id = topic.topic;
       scanned->usage = usage;
       met.push_back(*scanned);

@@ -34,6 +34,7 @@ struct CompactionTerms {
   std::vector<std::string> held = {};               ///< the topics whose retention waits (RetentionWatch::take_held)
   std::set<std::string, std::less<>> pressed = {};  ///< those that must lose all that is replaced, as a quota is full
   std::set<ErasedKey::Key> erased = {};
+  wire::PositionSet removed = {};  ///< RemovedEvents
   std::vector<TimeLeap> leaps = {};
 };
 
@@ -73,7 +74,9 @@ class CompactionSurvey {
 
   void begin();
   void begin_pass();
-  /// The events of compacted topics that this pass is about, newest first. Those of erased keys go into `finding`.
+  [[nodiscard]] bool is_surveyed(const OpenPack::Slice& slice) const;
+  /// The events of compacted topics that this pass is about, newest first. Removed ones, and those of erased keys, go
+  /// into `finding`.
   [[nodiscard]] PackResult<std::vector<KeyScan::Event>> events_of(const BuiltPack& pack, Finding& finding);
   /// The same for a slice. Appends the positions of the latter to `erased`.
   void meet(const OpenPack::Slice& slice, std::span<const OpenPack::Event> events, std::vector<KeyScan::Event>& met,

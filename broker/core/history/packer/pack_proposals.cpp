@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 namespace weir::broker {
@@ -30,6 +31,12 @@ constexpr std::size_t kForgottenPerCut = 32'768;
   return std::ranges::count_if(state.local_packs().jobs(), [&state](const PackJob& job) {
     return job.source == PackSource::packs && job.row.last_index <= state.shelf()->last_index;
   });
+}
+
+/// Whether an erasure must read events to find out which go.
+[[nodiscard]] bool erases_by_key(const LocalState& state) {
+  return state.topics().has_compacted() ||
+         (state.level() >= wire::Level::exact_floors && !state.tables().erased_keys.rows().empty());
 }
 
 }  // namespace
@@ -224,7 +231,7 @@ std::set<std::uint64_t> PackProposals::unreadable_packs() const {
 }
 
 bool PackProposals::is_erasure_hindered() const {
-  return jobs_from(state_, PackSource::packs) > 0 || (state_.topics().has_compacted() && !compacted_.left_out.empty());
+  return jobs_from(state_, PackSource::packs) > 0 || (erases_by_key(state_) && !compacted_.left_out.empty());
 }
 
 void PackProposals::begin_survey() {
@@ -237,7 +244,7 @@ void PackProposals::begin_survey() {
     compacted_ = {};
   }
   if (!compacted_.left_out.empty() && compacted_.left_out != unreadable_packs()) { compacted_ = {}; }
-  const bool compacts = state_.topics().has_compacted() && compacted_.erase_to < wanted_.erase_to;
+  const bool compacts = erases_by_key(state_) && compacted_.erase_to < wanted_.erase_to;
   // While compaction waits for the bucket, other packs must still be dropped.
   const bool waits = compacts ? next_compaction_.follows_failure && clock_.steady_us() < next_compaction_.at_us
                               : is_erasure_hindered() && rewritten_to_ == wanted_.erase_to;
@@ -281,8 +288,12 @@ void PackProposals::survey(Rewrite rewrite) {
       unbuilt.insert(job.row.number);
       if (job.source == PackSource::log) { built = std::min(built, state_.packs().count_before(job.row.first_index)); }
     }
-    PackSurvey survey(state_.packs().rows(), built, std::move(unbuilt), state_.shelf(), std::move(rules), limits_,
-                      rewrite);
+    std::vector<Position> removed;
+    if (rewrite == Rewrite::any_gone) {
+      std::ranges::copy(std::views::keys(state_.tables().removed_events.rows()), std::back_inserter(removed));
+    }
+    PackSurvey survey(state_.packs().rows(), built, std::move(unbuilt), state_.shelf(), std::move(rules),
+                      std::move(removed), limits_, rewrite);
     in_lane(
         disk_, Lane::building, [survey = std::move(survey)]() mutable { return survey.step(); },
         scope().guard([this, erases](PackResult<SurveyResult> result) { surveyed(std::move(result), erases); }));
@@ -379,6 +390,7 @@ void PackProposals::compact(Rewrite rewrite) {
     looked_at.pressed = pressed_in_packs();
     CompactionTerms terms{.configs = looked_at.configs, .waits = tombstone_waits_, .held = held_in_packs()};
     terms.leaps = log_time_.leaps();
+    terms.removed = state_.tables().removed_events.within({}, state_.shelf()->last_position);
     for (const auto& [topic, position] : looked_at.pressed) { terms.pressed.insert(terms.pressed.end(), topic); }
     for (const auto& [key, row] : state_.tables().erased_keys.rows()) { terms.erased.insert(terms.erased.end(), key); }
     CompactionSurvey survey(state_.shelf(), looked_at.left_out, std::move(rules), std::move(terms), limits_, rewrite,

@@ -36,7 +36,9 @@ std::optional<PackResult<SurveyResult>> PackSurvey::step() {
     const std::size_t pack = shelf_->holding(rows_[remains_.size()].first_index);
     const auto remains = pack < shelf_->packs.size() ? look_at(shelf_->packs[pack]) : Remains{};
     if (!remains) { return std::unexpected(remains.error()); }
+    const bool has_removed = !remains->is_empty && !removed_in(remains_.size(), 1).empty();
     remains_.push_back(*remains);
+    remains_.back().is_worth_rewriting = remains->is_worth_rewriting || has_removed;
   }
   decide();
   return std::move(result_);
@@ -118,6 +120,11 @@ PackResult<PackSurvey::IdCounts> PackSurvey::count_ids(const BuiltPack& pack) {
   return counts;
 }
 
+std::span<const Position> PackSurvey::removed_in(std::size_t first, std::size_t count) const {
+  return {std::ranges::upper_bound(removed_, rows_[first].after),
+          std::ranges::upper_bound(removed_, rows_[first + count - 1].last_position)};
+}
+
 std::size_t PackSurvey::merge_length(std::size_t first) const {
   std::size_t length = remains_[first].is_worth_rewriting ? 1 : 0;
   std::uint64_t total = 0;
@@ -158,7 +165,10 @@ void PackSurvey::decide() {
     if (merged > 0) {
       std::uint64_t gone = 0;
       for (const Remains& each : std::span(remains_).subspan(first, merged)) { gone += each.gone; }
-      merges.emplace(rewrite_ == Rewrite::eighth_gone ? gone : 0, change(wire::PackAction::merge, first, merged));
+      const std::span<const Position> removed = removed_in(first, merged);
+      wire::PackEntry merge = change(wire::PackAction::merge, first, merged);
+      merge.compaction.events = wire::PositionSet(std::vector(removed.begin(), removed.end()));
+      merges.emplace(rewrite_ == Rewrite::eighth_gone ? gone : 0, std::move(merge));
     }
     first += std::max<std::size_t>(dropped + merged, 1);
   }

@@ -35,14 +35,15 @@ struct SurveyResult {
 class PackSurvey {
  public:
   /// Looks at the first `count` rows of the table. These are on `shelf` unless they are empty or `unbuilt`. The
-  /// unbuilt ones stay as they are.
+  /// unbuilt ones stay as they are. The packs that have one of the ascending positions `removed` are merged without it.
   PackSurvey(PackRows rows, std::size_t count, std::set<std::uint64_t> unbuilt, ShelfPtr shelf, RuleCopy rules,
-             PackLimits limits, Rewrite rewrite)
+             std::vector<Position> removed, PackLimits limits, Rewrite rewrite)
       : rows_(std::move(rows)),
         count_(count),
         unbuilt_(std::move(unbuilt)),
         shelf_(std::move(shelf)),
         copy_(std::move(rules)),
+        removed_(std::move(removed)),
         limits_(limits),
         rewrite_(rewrite) {}
 
@@ -76,6 +77,8 @@ class PackSurvey {
     std::uint64_t loose_keys = 0;   ///< of batches that stored nothing
   };
   [[nodiscard]] PackResult<IdCounts> count_ids(const BuiltPack& pack);
+  /// Those of `removed_` in so many rows from this one on.
+  [[nodiscard]] std::span<const Position> removed_in(std::size_t first, std::size_t count) const;
   /// How many packs from this one on should become one; 0 = it stays as it is.
   [[nodiscard]] std::size_t merge_length(std::size_t first) const;
   void decide();
@@ -86,6 +89,7 @@ class PackSurvey {
   ShelfPtr shelf_;
   std::optional<RuleCopy> copy_;
   std::unique_ptr<const PackRules> rules_;  ///< made of copy_ by the first step
+  std::vector<Position> removed_;
   PackLimits limits_;
   Rewrite rewrite_;
   std::vector<Remains> remains_;  ///< of the rows that were looked at

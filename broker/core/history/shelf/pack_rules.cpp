@@ -4,6 +4,14 @@
 #include <utility>
 
 namespace weir::broker {
+namespace {
+
+[[nodiscard]] bool has_erased_keys_of(const Tables& tables, TopicId topic) {
+  const auto row = tables.erased_keys.rows().lower_bound(ErasedKey::Key(topic, {}));
+  return row != tables.erased_keys.rows().end() && row->first.first == topic;
+}
+
+}  // namespace
 
 bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
   const Topics& topics = state.topics();
@@ -35,8 +43,14 @@ void RuleCopy::add(const LocalState& state, TopicId topic, std::string_view name
   if (rule.created_at.value > entry_.value_or(known_at_.value)) { return; }
   const bool is_compacted = topics[topic].settings.compact == true;
   const TopicRule keeps_all{.created_at = rule.created_at, .created_after = rule.created_after};
-  if (rule != keeps_all || is_compacted || of_others_ != TopicRule{}) {
-    rules_.push_back({.topic = topic, .name = std::string(name), .rule = rule, .is_compacted = is_compacted});
+  const bool has_erased_keys =
+      topics[topic].closed && state.level() >= wire::Level::exact_floors && has_erased_keys_of(state.tables(), topic);
+  if (rule != keeps_all || is_compacted || has_erased_keys || of_others_ != TopicRule{}) {
+    rules_.push_back({.topic = topic,
+                      .name = std::string(name),
+                      .rule = rule,
+                      .is_compacted = is_compacted,
+                      .has_erased_keys = has_erased_keys});
   }
   if (has_usage_ && is_compacted && topics.defaults().limits_bytes_of(name)) {
     rules_.back().usage = packed_usage(state, topic, state.shelf()->last_position);

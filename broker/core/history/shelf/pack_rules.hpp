@@ -25,6 +25,7 @@ class RuleCopy {
     std::string name;
     TopicRule rule;
     bool is_compacted = false;              ///< at this moment, whatever the entry
+    bool has_erased_keys = false;           ///< likewise
     std::optional<PackedUsage> usage = {};  ///< of a compacted topic that has a quota
   };
 

@@ -16,6 +16,7 @@ wire::Outcome erase_key(const EntryScope& scope, const wire::TopicChange& asked)
                                                        "remove such topics, or let them expire");
   }
   tables.erased_keys.put(key, {});
+  if (scope.state.level() >= wire::Level::exact_floors) { tables.topics.note_hole(key.first); }
   tables.packs.note_removal(scope.state.applied_index(), scope.state.time_ms());
   const TopicInfo topic = tables.topics.info(key.first);
   return wire::TopicChanged{.what = wire::TopicWhat::unchanged,
@@ -25,6 +26,13 @@ wire::Outcome erase_key(const EntryScope& scope, const wire::TopicChange& asked)
                             .bytes = topic.bytes,
                             .last_time_ms = topic.last_time_ms,
                             .is_closed = true};
+}
+
+void erase_earlier_keys(const EntryScope& scope) {
+  Tables& tables = scope.tables;
+  if (tables.erased_keys.rows().empty()) { return; }
+  for (const auto& [key, row] : tables.erased_keys.rows()) { tables.topics.note_hole(key.first); }
+  tables.packs.note_removal(scope.state.applied_index(), scope.state.time_ms());
 }
 
 }  // namespace weir::broker

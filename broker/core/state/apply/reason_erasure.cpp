@@ -6,7 +6,9 @@
 namespace weir::broker {
 
 Position any_lost_to(const StateView& state) {
-  return std::max(state.topics().some_removed_to(), state.packs().replaced_to());
+  const RemovedEvents::Rows& removed = state.tables().removed_events.rows();
+  return std::max({state.topics().some_removed_to(), state.packs().replaced_to(),
+                   removed.empty() ? Position{} : removed.rbegin()->first});
 }
 
 void ReasonErasure::add_all(const StateView& state) {
@@ -26,7 +28,7 @@ bool ReasonErasure::go_on(const StateView& state, Groups& groups, std::size_t lo
     Job& job = jobs_.front();
     const auto note_losses = [&state, &job](TopicId id) {
       const Topic& topic = state.topics()[id];
-      // Only the packs know which events compaction has taken.
+      // Only the packs know which single events merges have left out.
       const Position compacted_to = topic.has_holes ? state.packs().replaced_to() : Position{};
       job.lost_to = std::max({job.lost_to, topic.removed_to, compacted_to});
     };

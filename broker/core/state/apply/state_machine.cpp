@@ -324,6 +324,7 @@ void StateMachine::raise_level(wire::Level level) {
   if (level_since(wire::Level::dated_losses) == applied_index_) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
   }
+  if (level_since(wire::Level::exact_floors) == applied_index_) { erase_earlier_keys(scope()); }
   if (erased_all) { return; }
   // What was removed before there were packs may still be on the disks.
   if (tables_.topics.some_removed_to() != Position{} || tables_.topics.live_count() < tables_.topics.size()) {
@@ -421,7 +422,10 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
       }
       break;
     case wire::PackAction::drop:
-      if (tables_.packs.drop(entry.first, entry.last)) { built_->drop(entry.first, entry.last, tables_.packs); }
+      if (const auto dropped = tables_.packs.drop(entry.first, entry.last)) {
+        tables_.removed_events.erase_within(dropped->after, dropped->last_position);
+        built_->drop(entry.first, entry.last, tables_.packs);
+      }
       break;
     case wire::PackAction::erase:
       tables_.packs.erase(entry.last, applied_index_, time_ms_);
@@ -448,6 +452,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
 /// Only notes what readers must know. Ids, floors and totals stay as they are, and a recount follows.
 void StateMachine::compact(const wire::Compaction& compaction) {
   if (!compaction.events.empty()) { tables_.packs.compact(compaction.cleaned_to); }
+  tables_.removed_events.erase(compaction.events);  // the merge hides them now
   for (const wire::LostTombstone& lost : compaction.tombstones) {
     const auto topic = tables_.topics.find(lost.topic);
     if (!topic || !tables_.topics[*topic].has_holes || lost.position > tables_.packs.last_position()) { continue; }

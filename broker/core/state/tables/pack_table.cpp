@@ -88,8 +88,8 @@ void PackTable::compact(Position cleaned_to) {
   cleaned_to_ = std::max(cleaned_to_, std::min(cleaned_to, last_position_));
 }
 
-bool PackTable::drop(raft::Index first, raft::Index last) {
-  return take_out(first, last).has_value();
+std::optional<PackRow> PackTable::drop(raft::Index first, raft::Index last) {
+  return take_out(first, last);
 }
 
 void PackTable::store(raft::Index first, const StoredPack& stored) {

@@ -88,8 +88,8 @@ class PackTable {
   std::optional<PackRow> merge(std::uint64_t number, raft::Index first, raft::Index last);
   /// A merge has left out events.
   void compact(Position cleaned_to);
-  /// False if no rows begin and end there.
-  bool drop(raft::Index first, raft::Index last);
+  /// Returns their whole stretch; nothing if no rows begin and end there.
+  std::optional<PackRow> drop(raft::Index first, raft::Index last);
   /// Ignored unless the pack begins at `first`, and the upload was ordered after its last copy was recorded. A sweep
   /// relies on that.
   void store(raft::Index first, const StoredPack& stored);
