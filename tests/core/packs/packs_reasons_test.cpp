@@ -80,6 +80,18 @@ TEST_F(NackReasons, ThatComeAfterTheErasureCallForAnother) {
   EXPECT_THAT(reasons("both"), testing::ElementsAre("erased"));
 }
 
+TEST_F(NackReasons, ThatComeBeforeTheMergeOfARemovedEventCallForAnotherErasure) {
+  log.apply(level_entry(wire::Level::removed_events));
+  const std::uint64_t lease = claim("only-a", 0, 1);
+  wire::TopicChange removal{.topic = "a", .action = wire::TopicAction::remove_events, .settings = {}};
+  removal.removal.events.push_back({.position = Position{1}, .offset = Offset{0}, .partition = 0});
+  log.change(removal);
+  erase();
+  ASSERT_EQ(log.state.packs().unerased_since_ms(), 0U);
+  nack("only-a", lease, "quotes a");
+  EXPECT_NE(log.state.packs().unerased_since_ms(), 0U);
+}
+
 TEST_F(NackReasons, CallForNoErasureWhileNothingIsRemoved) {
   log.apply(level_entry(wire::Level::erased_reasons));
   nack("both", claim("both", 0, 2), "stays");
