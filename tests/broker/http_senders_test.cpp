@@ -130,6 +130,22 @@ TEST(Senders, EachLineHasItsOwnId) {
   EXPECT_TRUE(without.starts_with("400 line 2: the event has no id: there is nothing at json:/id")) << without;
 }
 
+TEST(Senders, EventsThatShareTheIdOfAHeaderGetTheirIndex) {
+  const auto ids = [](const std::string& query, const char* type, const std::string& body,
+                      const std::string& id = "d") {
+    Events events = stored({query + "&id_from=header:x-id", {{"content-type", type}, {"x-id", id}}, body});
+    for (std::string& event : events) { event.resize(event.find(' ')); }
+    return events;
+  };
+  EXPECT_EQ(ids("lines=data&id_reuse=duplicate", "application/json", "[1,2,2]"), (Events{"d", "d:1", "d:2"}));
+  EXPECT_EQ(ids("lines=data", "text/plain", "a\n\nb"), (Events{"d", "d:1"}));
+  EXPECT_EQ(ids("lines=events", "application/x-ndjson", "{\"data\":1}\n{\"data\":2}"), (Events{"d", "d:1"}));
+  EXPECT_EQ(ids("lines=data&id_from=json:/n", "application/json", R"([{"n":7},{"n":8}])"), (Events{"7:d", "8:d"}));
+  const std::string longest(256, 'x');
+  EXPECT_EQ(ids("lines=data", "application/json", "[1,2]", longest),
+            (Events{longest, values::to_text(values::sha256(longest + ":1"))}));
+}
+
 TEST(Senders, TheTopicSaysWhatTheUrlDoesNot) {
   const wire::SenderSettings topic{.lines = wire::LineForm::data, .id_from = {"json:/id"}, .keep = {"x-a"}};
   const auto in_topic = [&topic](const Sent& sent) { return stored(sent, {}, topic); };

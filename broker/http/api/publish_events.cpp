@@ -116,7 +116,7 @@ std::string_view EventAdder::json_in(const EventInput& event) const {
 
 EventAdder::Id EventAdder::named_id(std::string_view sent) const {
   if (senders_.id_from.empty()) { return std::string{}; }
-  auto id = id_at(senders_, request_, sent, limits_.id_bytes_max);
+  auto id = id_at(senders_, request_, sent, publish_.ids.size(), limits_.id_bytes_max);
   if (!id) { return refuse_body(std::move(id.error())); }
   return *std::move(id);
 }

@@ -234,7 +234,7 @@ bool sends_lines(const Request& request) {
 }
 
 std::expected<std::string, std::string> id_at(const SenderOptions& options, const Request& request,
-                                              std::string_view sent, std::size_t bytes_max) {
+                                              std::string_view sent, std::size_t index, std::size_t bytes_max) {
   const bool escapes = options.has(wire::SenderFlag::escaped_ids) && options.id_from.size() > 1;
   std::string id;
   for (const IdPlace& place : options.id_from) {
@@ -253,6 +253,9 @@ std::expected<std::string, std::string> id_at(const SenderOptions& options, cons
       id += c;
     }
   }
+  // Headers are the same for all events of a request, which would be duplicates of the first.
+  const auto is_header = [](const IdPlace& place) { return !place.header.empty(); };
+  if (index > 0 && std::ranges::all_of(options.id_from, is_header)) { id += ':' + std::to_string(index); }
   if (!values::is_utf8(id)) { return std::unexpected("the event's id is not UTF-8"); }
   return id.size() <= bytes_max ? id : values::to_text(values::sha256(id)).substr(0, bytes_max);
 }

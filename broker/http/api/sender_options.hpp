@@ -54,9 +54,10 @@ struct SenderOptions {
 [[nodiscard]] std::expected<std::string, std::string> check_kept_name(std::string_view text);
 
 /// The id of one event, made of what stands at the places of `id_from`. `sent`: the event's JSON as it was sent,
-/// checked; empty if it is not JSON. An id longer than `bytes_max` becomes its SHA-256. The error names the place where
-/// there is no value.
+/// checked; empty if it is not JSON. `index`: how many events of the request come before it. An id longer than
+/// `bytes_max` becomes its SHA-256. The error names the place where there is no value.
 [[nodiscard]] std::expected<std::string, std::string> id_at(const SenderOptions& options, const Request& request,
-                                                            std::string_view sent, std::size_t bytes_max);
+                                                            std::string_view sent, std::size_t index,
+                                                            std::size_t bytes_max);
 
 }  // namespace weir::broker::http
