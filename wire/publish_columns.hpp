@@ -81,6 +81,9 @@ struct PublishColumns {
   static constexpr std::uint64_t kStoresDuplicates = 1;
   static constexpr std::uint64_t kPassesQuotas = 2;
 
+  std::span<const std::uint32_t> principal_request;
+  std::span<const std::uint64_t> principal;
+
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }

@@ -86,6 +86,7 @@ struct RequestView {
   std::vector<Take> takes = {};                ///< from Level::schedule on; only leaders write them
   std::optional<ProducerBatch> producer = {};  ///< from Level::kafka on; only the Kafka port writes it
   std::optional<CopyTerms> copy = {};          ///< from Level::standby_copies on
+  std::uint64_t principal = 0;                 ///< who has sent the batch with this key; 0 = unknown
 };
 
 struct PublishColumns;
@@ -180,6 +181,9 @@ class PublishView {
 
 /// The same request as a copy. It may be too large.
 [[nodiscard]] raft::Bytes as_copy(const PublishView& request, CopyTerms terms);
+
+/// The same request with this RequestView::principal. It may be too large.
+[[nodiscard]] raft::Bytes with_principal(const PublishView& request, std::uint64_t principal);
 
 /// A number that differs for each request and each run of a node; never 0.
 [[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);

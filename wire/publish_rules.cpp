@@ -119,13 +119,21 @@ bool producers_hold(const PublishColumns& columns) {
          std::ranges::all_of(columns.producer_sequence, [](auto both) { return both < kEpochLimit * kSequenceLimit; });
 }
 
+/// Each request at most once, in their order.
+bool are_requests(Numbers requests, const PublishColumns& columns) {
+  return std::ranges::adjacent_find(requests, std::greater_equal{}) == requests.end() &&
+         (requests.empty() || requests.back() < columns.request_count());
+}
+
 bool copies_hold(const PublishColumns& columns) {
   constexpr std::uint64_t kAllTerms = PublishColumns::kStoresDuplicates | PublishColumns::kPassesQuotas;
-  const Numbers requests = columns.copy_request;
-  return columns.copy_terms.size() == requests.size() &&
-         std::ranges::adjacent_find(requests, std::greater_equal{}) == requests.end() &&
-         (requests.empty() || requests.back() < columns.request_count()) &&
+  return columns.copy_terms.size() == columns.copy_request.size() && are_requests(columns.copy_request, columns) &&
          std::ranges::all_of(columns.copy_terms, [](auto terms) { return terms <= kAllTerms; });
+}
+
+bool principals_hold(const PublishColumns& columns) {
+  return columns.principal.size() == columns.principal_request.size() &&
+         are_requests(columns.principal_request, columns);
 }
 
 }  // namespace
@@ -158,6 +166,7 @@ const char* broken_rule(const PublishColumns& columns) {
   if (!are_events(columns.placed_event, columns)) { return "placed events: each once, in their order"; }
   if (!producers_hold(columns)) { return "producers: one request, id, epoch and sequence per row, each in range"; }
   if (!copies_hold(columns)) { return "copies: one request and known terms per row"; }
+  if (!principals_hold(columns)) { return "principals: one request and one digest per row"; }
   return nullptr;
 }
 

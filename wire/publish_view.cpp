@@ -43,6 +43,8 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.following_request = elements(entry.following_request());
   columns.copy_request = elements(entry.copy_request());
   columns.copy_terms = elements(entry.copy_terms());
+  columns.principal_request = elements(entry.principal_request());
+  columns.principal = elements(entry.principal());
   return columns;
 }
 
@@ -85,9 +87,9 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
   const auto* entry = verified<fbs::PublishEntry>(data.view(), VerifyLimits{.depth = 1, .tables = 1});
   if (entry == nullptr) { return malformed("PUBLISH entry: not a FlatBuffer of this schema"); }
   if (!entry->time_ms() || *entry->time_ms() >= kNumberLimit) { return malformed("PUBLISH entry: no valid time"); }
-  for (const auto* longs :
-       {entry->expectation_next(), entry->commit_lease(), entry->commit_position(), entry->request_number(),
-        entry->take_position(), entry->producer_id(), entry->producer_sequence(), entry->copy_terms()}) {
+  for (const auto* longs : {entry->expectation_next(), entry->commit_lease(), entry->commit_position(),
+                            entry->request_number(), entry->take_position(), entry->producer_id(),
+                            entry->producer_sequence(), entry->copy_terms(), entry->principal()}) {
     if (longs != nullptr && !well_placed(longs->Data(), kAlignment)) {
       return malformed("PUBLISH entry: expectations, commits, takes, producers or request numbers are not aligned");
     }
@@ -165,6 +167,9 @@ RequestView PublishView::request(std::uint32_t number) const {
   if (const auto [row, past] = rows_with(columns.copy_request, number); row < past) {
     request.copy = {.stores_duplicates = (columns.copy_terms[row] & PublishColumns::kStoresDuplicates) != 0,
                     .passes_quotas = (columns.copy_terms[row] & PublishColumns::kPassesQuotas) != 0};
+  }
+  if (const auto [row, past] = rows_with(columns.principal_request, number); row < past) {
+    request.principal = columns.principal[row];
   }
   return request;
 }

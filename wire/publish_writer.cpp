@@ -16,7 +16,7 @@ using flatbuffers::Vector;
 using Parts = std::span<const PublishColumns* const>;
 using RowCount = std::uint32_t (PublishColumns::*)() const;
 
-/// The vtable, the table, the root, and the length and padding of 39 vectors.
+/// The vtable, the table, the root, and the length and padding of 41 vectors.
 constexpr std::size_t kFixedBytesMax = 768;
 /// Length, terminator and padding of a string, and the offset to it.
 constexpr std::size_t kStringBytesMax = 4 + 4 + 4;
@@ -38,7 +38,8 @@ std::size_t bytes_of(const PublishColumns& part) {
          part.expectation_next.size() * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
          bytes_of(part.expectation_topics) +
          part.commit_lease.size() * (sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t)) + bytes_of(part.commit_groups) +
-         (part.take_event.size() + part.copy_request.size()) * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
+         (part.take_event.size() + part.copy_request.size() + part.principal.size()) *
+             (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
          (part.differing_event.size() + part.placed_event.size() + part.following_request.size()) *
              sizeof(std::uint32_t) +
          part.producer_id.size() * (sizeof(std::uint32_t) + 2 * sizeof(std::uint64_t));
@@ -248,6 +249,8 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
   const auto following_request = writer.ordinals(&Columns::following_request, &Columns::request_count);
   const auto copy_terms = writer.longs(&Columns::copy_terms);
   const auto copy_request = writer.ordinals(&Columns::copy_request, &Columns::request_count);
+  const auto principal = writer.longs(&Columns::principal);
+  const auto principal_request = writer.ordinals(&Columns::principal_request, &Columns::request_count);
   auto& builder = writer.builder();
   const auto request_number =
       request_numbers.empty() ? 0 : builder.CreateVector(request_numbers.data(), request_numbers.size());
@@ -257,7 +260,7 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
       header_name.numbers, header_value.ends, header_value.blob, request_id.ends, request_id.blob, expectation_request,
       expectation_topics, expectation_next, commit_request, commit_groups, commit_lease, commit_position,
       request_number, take_event, take_position, differing_event, producer_request, producer_id, producer_sequence,
-      placed_event, following_request, copy_request, copy_terms));
+      placed_event, following_request, copy_request, copy_terms, principal_request, principal));
   return release(builder);
 }
 
@@ -268,6 +271,15 @@ raft::Bytes as_copy(const PublishView& request, CopyTerms terms) {
   PublishColumns columns = request.columns();
   columns.copy_request = of_request;
   columns.copy_terms = bits;
+  const PublishColumns* const only = &columns;
+  return write_publish({&only, 1}, 0);
+}
+
+raft::Bytes with_principal(const PublishView& request, std::uint64_t principal) {
+  const std::array<std::uint32_t, 1> of_request{};
+  PublishColumns columns = request.columns();
+  columns.principal_request = of_request;
+  columns.principal = {&principal, 1};
   const PublishColumns* const only = &columns;
   return write_publish({&only, 1}, 0);
 }

@@ -35,7 +35,8 @@ raft::Bytes bytes_of(const Request& request) {
   builder.set_request_id(request.key);
   auto bytes = builder.finish();
   if (!bytes) { throw std::runtime_error(bytes.error().text); }
-  return *bytes;
+  if (request.principal == 0) { return *bytes; }
+  return wire::with_principal(wire::PublishView::verify(*bytes).value(), request.principal);
 }
 
 wire::PublishView view_of(const Request& request) {

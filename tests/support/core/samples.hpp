@@ -40,6 +40,7 @@ struct Request {
   std::vector<std::pair<std::string, std::uint64_t>> expectations{};
   std::vector<wire::GroupPosition> commits{};  ///< with a key or a commit it is a batch
   std::string key{};
+  std::uint64_t principal = 0;
 };
 
 /// Events without text, each to its own topic.
