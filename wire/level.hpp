@@ -71,6 +71,7 @@ enum class Level : std::uint16_t {
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
   refused_commits = 8,     ///< TransactionState::refused
   removed_events = 8,      ///< TopicAction::remove_events
+  dedup_rule = 8,          ///< a batch's key has a scope and a window; `forever` is the longest duration
 };
 
 /// The highest level that this build knows.

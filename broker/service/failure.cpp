@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/core/state/query/same_content.hpp"
 #include "broker/runtime/time_text.hpp"
 
 namespace weir::broker {
@@ -30,7 +31,7 @@ Failure reused_id_failure(const wire::Refused& refused) {
   const std::uint64_t offset = refused.offset.value;
   Failure failure{FailureKind::id_reuse, refused.detail};
   if (failure.detail.empty()) {
-    failure.detail = "the id belongs to the event at offset " + std::to_string(offset) + ", with other content";
+    failure.detail = "this id was stored with " + std::string(kSomeDifference) + " at offset " + std::to_string(offset);
   }
   return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
 }

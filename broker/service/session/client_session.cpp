@@ -12,6 +12,7 @@
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "broker/service/access/batch_principal.hpp"
 #include "broker/service/access/self_publish.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -217,8 +218,9 @@ Decision ClientSession::admit(WriteRequest& request) {
         RateLimiter::Cost{.events = 1, .bytes = claim->topic.size() + claim->source.size() + claim->id.size()});
   }
   // Only events are refused for their quota: commits and removals are how clients make room.
-  const auto* const events = std::get_if<wire::PublishView>(&request);
+  auto* const events = std::get_if<wire::PublishView>(&request);
   if (events == nullptr) { return {}; }
+  if (auto named = set_principal(caller(), *events); !named) { return named; }
   if (auto admitted = reserved_bytes_ == 0 ? fair_.admit_write() : Decision{}; !admitted) { return admitted; }
   if (auto paid = pay_rate(*events); !paid) { return paid; }
   return pay(events->bytes().size());

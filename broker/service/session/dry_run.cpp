@@ -124,7 +124,9 @@ std::optional<Failure> event_failure(const wire::Refused& refused) {
   }
   if (refused.kind != Kind::id_reuse || refused.names_no_event) { return std::nullopt; }
   // The core's own text says that nothing of the request was stored.
-  return failure_of({.kind = Kind::id_reuse, .event = 0, .offset = refused.offset, .detail = {}}, Retry::unsafe);
+  wire::Refused alone = refused;
+  alone.detail.resize(std::min(alone.detail.find(';'), alone.detail.size()));
+  return failure_of(alone, Retry::unsafe);
 }
 
 std::uint32_t timeout_until(SteadyClock::time_point deadline) {

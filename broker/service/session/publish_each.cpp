@@ -183,10 +183,11 @@ void EachPublisher::take_results(const std::vector<std::uint32_t>& ordinals, con
       continue;
     }
     const bool is_delayed = outcomes_[first]->is_scheduled();
+    const std::string other = difference(events_.event(first), events_.event(ordinal));
     const wire::Refused reuse{.kind = wire::RefusalKind::id_reuse,
                               .event = 0,
                               .offset = outcomes_[first]->offset,
-                              .detail = is_delayed ? "the id belongs to a delayed event with other content" : "",
+                              .detail = "an earlier event of this request has this id, with " + other,
                               .names_no_event = is_delayed};
     outcomes_[ordinal] = std::unexpected(failure_of(reuse, Retry::unsafe));
   }

@@ -50,6 +50,16 @@ class PublishingAsOneself(unittest.TestCase):
             self.assertEqual(send(self.bob, "elsewhere", {}), 403, name)
         self.assertEqual(self.admin.get("/v1/topics/room/foreign").status, 404)
 
+    def test_the_key_of_a_batch_belongs_to_its_principal_and_its_topics(self):
+        def batch(client, topic):
+            body = json.dumps({"publish": [{"topic": f"room/open/{topic}", "data": 1}]})
+            return client.request("POST", "/v1/batch", body, {"Idempotency-Key": "order-1001"}).status
+
+        self.assertEqual([batch(self.ann, "north"), batch(self.bob, "south")], [201, 201])
+        self.assertEqual([batch(self.ann, "north"), batch(self.bob, "south"), batch(self.admin, "south")], [200] * 3)
+        with signed_in(self.broker, sub="ann", jti="renewed") as renewed:
+            self.assertEqual(batch(renewed, "east"), 422)
+
     def test_a_compacted_topic_requires_a_key_even_before_it_exists(self):
         for name in ("room/table", "room/tables/*"):
             self.assertEqual(self.admin.request("PUT", f"/v1/topics/{name}", '{"compact":true}').status, 201)

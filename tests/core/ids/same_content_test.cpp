@@ -1,6 +1,8 @@
 // An id that is published again: is its content the same (FAULTS 58)?
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/state/query/same_content.hpp"
 #include "tests/support/core/samples.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -59,6 +61,23 @@ TEST(SameContent, OfAnIdAloneIsComparedAsSentAndInItsNormalSpelling) {
   EXPECT_EQ(store("old", "application/json"), "id_reuse(0)") << "which spelling it had is not known any more";
   EXPECT_EQ(store("new", "Application/JSON"), "1@2");
   EXPECT_EQ(store("new", "application/json"), "1@2d");
+}
+
+TEST(SameContent, ARefusalNamesWhatDiffers) {
+  const wire::EventView stored{.key = "k", .content_type = "application/json", .body = R"({"a":1})"};
+  EXPECT_EQ(difference(stored, {.key = "k", .content_type = "Application/JSON", .body = R"({"a": 1})"}),
+            "another payload (spacing and order count)");
+  EXPECT_EQ(difference(stored, {.content_type = "text/plain", .body = stored.body}), "another key and content type");
+  Applying log;
+  const auto detail = [&log](const Event& event) {
+    log.publish({{.events = {{.topic = event.topic, .id = "a"}}}});
+    return std::get<wire::Refused>(log.publish({{.events = {event}}}).outcomes.at(0)).detail;
+  };
+  EXPECT_THAT(detail({.id = "a", .key = "k"}), testing::HasSubstr("with another key at offset 0"));
+  wire::TopicChange forever{.topic = "digests", .settings = {}};
+  forever.settings.dedup_ms.kind = Kind::forever;
+  log.change(forever);
+  EXPECT_THAT(detail({.topic = "digests", .id = "a", .key = "k"}), testing::HasSubstr("payload, key or content type"));
 }
 
 }  // namespace

@@ -89,10 +89,10 @@ TEST_F(DefaultsTest, HoldForTheEventsThatCreateATopic) {
 TEST_F(DefaultsTest, IdsAreRememberedForeverWhileAPatternSaysSo) {
   ask("a/*", with_dedup(wire::Setting::Kind::forever));
   publish("a/b", "i");
-  EXPECT_NE(topic("a/b").forever_from, raft::Index{});
+  EXPECT_NE(topic("a/b").dedup.forever_from, raft::Index{});
   EXPECT_EQ(publish("a/b", "i"), "0@1d");
   ask("a/*", {}, Action::remove);
-  EXPECT_EQ(topic("a/b").forever_from, raft::Index{});
+  EXPECT_EQ(topic("a/b").dedup.forever_from, raft::Index{});
   EXPECT_EQ(publish("a/b", "i"), "0@1d") << "its event is retained";
 }
 

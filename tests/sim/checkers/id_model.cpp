@@ -71,6 +71,10 @@ KnownId* IdModel::add_key(const std::string& topic) {
   return &known;
 }
 
+KnownId* IdModel::add_key_in_window(const std::string& topic) {
+  return outlives_retention(topic) ? topics_.at(topic).in_window.emplace_back(add_key(topic)) : nullptr;
+}
+
 void IdModel::remove_event(const std::string& topic, KnownId& known) {
   known.is_in_window = outlives_retention(topic);
   known.is_in_window ? topics_.at(topic).in_window.push_back(&known) : part(topics_.at(topic), known);
@@ -78,15 +82,16 @@ void IdModel::remove_event(const std::string& topic, KnownId& known) {
 
 bool IdModel::outlives_retention(const std::string& topic) const {
   const auto known = topics_.find(topic);
-  return level_ >= wire::Level::outliving_ids && known != topics_.end() &&
-         known->second.dedup.kind == wire::Setting::Kind::value;
+  const wire::Setting::Kind kind = known == topics_.end() ? wire::Setting::Kind::unset : known->second.dedup.kind;
+  return (kind == wire::Setting::Kind::value && level_ >= wire::Level::outliving_ids) ||
+         (kind == wire::Setting::Kind::forever && level_ >= wire::Level::dedup_rule);
 }
 
 void IdModel::set_dedup(const std::string& topic, wire::Setting dedup) {
   Topic& changed = topics_[topic];
   follow_window(changed);
   changed.dedup = dedup;
-  if (dedup.kind != wire::Setting::Kind::value) {
+  if (!outlives_retention(topic)) {
     for (KnownId* const known : std::exchange(changed.in_window, {})) { forget(*known); }
   }
   if (dedup.kind != wire::Setting::Kind::forever) {

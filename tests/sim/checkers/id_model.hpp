@@ -46,6 +46,8 @@ class IdModel {
   KnownId* add_event(const Id& id, std::uint64_t position);
   /// The same for the key of a batch, as far as one of its events decides how long that is known.
   KnownId* add_key(const std::string& topic);
+  /// The same as far as the window of one of its topics does; null if that has none.
+  KnownId* add_key_in_window(const std::string& topic);
   /// The event of `known` is removed.
   void remove_event(const std::string& topic, KnownId& known);
   /// A claim is as old as its entry says. Returns true if something was noted that lasts for good.
@@ -78,7 +80,7 @@ class IdModel {
     wire::Setting dedup;
     std::optional<raft::Index> forever_from;         ///< ids added from this entry on outlive their events
     std::vector<KnownId*> outlived;                  ///< ids that have outlived their events
-    std::vector<KnownId*> in_window;                 ///< likewise, by a duration
+    std::vector<KnownId*> in_window;                 ///< likewise, by a window
     std::vector<KnownId*> claims;                    ///< for good, and releases
     std::multimap<std::uint64_t, KnownId*> by_time;  ///< all but leases, until a window has passed them
     raft::Index off_until;                           ///< the last entry that found its dedup off

@@ -10,8 +10,8 @@ namespace {
 /// Half of that setting passes before an erasure begins.
 constexpr std::uint64_t kMoveAfterMsMax = std::uint64_t{6} * 3'600'000;
 constexpr std::uint64_t kMovesPerErasure = 4;
-/// An unused envelope stays for one or two of these shares of that time, 5 to 10 minutes by default: the key of a batch
-/// is remembered only as long as one of its events, and a retry may come after a short delay has passed.
+/// An unused envelope stays for one or two of these shares of that time, 5 to 10 minutes by default: below
+/// Level::dedup_rule the key of a batch goes with its envelopes, and a retry may come after a short delay has passed.
 constexpr std::uint64_t kRisesPerMove = 72;
 /// Every record of a transaction leaves an unused envelope. So one that stays open moves sooner if it keeps this much.
 constexpr std::uint64_t kUnusedStagedBytes = std::uint64_t{64} << 20U;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +12,6 @@
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/saving/checkpoint_frames.hpp"
 #include "storage/prefetch.hpp"
-#include "values/partition_name.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::broker {
@@ -34,6 +34,7 @@ struct EntryEffect {
     if (!row || (!row->skipped.empty() && !ids.empty())) { return true; }
     return std::ranges::any_of(row->topics, [this, &rules](const TopicPart& part) {
       const TopicRule rule = rules.rule(part.topic);
+      if (!ids.empty() && rules.keys_may_outlast(part.topic)) { return true; }
       return part.first_offset + part.count > (ids.empty() ? rule.first_offset : rule.first_id_offset());
     });
   }
@@ -202,21 +203,19 @@ class EntryEvents {
   void add_key(std::uint32_t number) {
     const wire::RequestView request = events_.request(number);
     BatchDigest digest(request.commits);
-    BatchResults results;
     wire::EventView event;
     for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
       events_.read_event(i, event);
       digest.add(event);
-      results.events.push_back(places_[i]);
-      results.events.back().partition = values::split_partition(event.topic).number;
-      if (places_[i].position != Position{}) {
-        results.last_offsets.insert_or_assign(std::string(event.topic), places_[i].offset);
-      }
     }
+    const std::uint64_t time_ms = effect_.row ? effect_.row->time_ms : entry_.time_ms();
+    const BatchResults results =
+        BatchResults::of(events_, request, std::span(places_).subspan(request.first_event, request.event_count),
+                         time_ms, content_.rules().level_at(entry_.index));
     content_.add(storage::packs::Id{.id = request.request_id,
                                     .kind = storage::packs::IdKind::batch_key,
                                     .log_index = entry_.index,
-                                    .time_ms = effect_.row ? effect_.row->time_ms : entry_.time_ms(),
+                                    .time_ms = time_ms,
                                     .request_number = events_.number_of(number),
                                     .content_digest = held(digest.value()),
                                     .detail = content_.hold(encode(results))});

@@ -66,7 +66,8 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const std::uint64_t all = events.all_weight + (ids_alone * kRowWeight);
   const std::uint64_t kept = events.weight + ((ids->kept_others + kept_loose) * kRowWeight);
   const std::uint64_t ids_gone = facts.ids - ids->kept;
-  const bool is_any_gone = events.count < facts.events || ids->kept_others < facts.other_ids;
+  const bool is_any_gone =
+      events.count < facts.events || ids->kept_others < facts.other_ids || kept_loose < facts.loose_ids;
   // The events of an evicted pack take no room.
   const bool makes_room = !open->eviction() && (kGoneShareOnFullDisk * (all - std::min(all, kept)) >= all ||
                                                 kGoneShareOnFullDisk * events.gone_bytes >= pack.file->size());
@@ -113,8 +114,7 @@ PackResult<PackSurvey::IdCounts> PackSurvey::count_ids(const BuiltPack& pack) {
       if (!rules_->keeps(id)) { continue; }
       ++counts.kept;
       counts.kept_others += id.kind == IdKind::event ? 0 : 1;
-      const auto results = id.kind == IdKind::batch_key ? decode_batch_results(id.detail) : std::nullopt;
-      counts.loose_keys += results && results->last_offsets.empty() ? 1 : 0;
+      counts.loose_keys += id.kind == IdKind::batch_key && rules_->is_loose_key(id) ? 1 : 0;
     }
   }
   return counts;

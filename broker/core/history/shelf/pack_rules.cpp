@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/names/internal_topics.hpp"
+
 namespace weir::broker {
 namespace {
 
@@ -19,6 +21,7 @@ bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
     known_to_ = state.last_position();
     known_at_ = state.applied_index();
     rows_from_ = topics.rows_from();
+    dedup_rule_since_ = state.level_since(wire::Level::dedup_rule).value_or(raft::Index{kNumberLimit});
     if (topics.forgotten().count() > 0) { of_others_ = {.created_at = known_at_.next(), .created_after = known_to_}; }
   }
   for (auto topic = topics.first_from(next_); topic; topic = topics.first_from(next_)) {
@@ -96,17 +99,28 @@ bool PackRules::keeps(const storage::packs::Id& id) const {
   if (id.log_index > copy_.known_at_) { return true; }
   if (id.kind == storage::packs::IdKind::batch_key) {
     const auto results = decode_batch_results(id.detail);
-    const auto is_retained = [this, &id](const auto& last) {
-      const TopicRule& own = rule(last.first);
-      return id.log_index >= own.created_at &&
-             own.knows_event(last.second, id.time_ms, copy_.horizon_.time_ms, copy_.horizon_.leaps);
-    };
-    return results && (results->last_offsets.empty() || std::ranges::any_of(results->last_offsets, is_retained));
+    return results && results->is_kept(id.log_index, id.time_ms, key_horizon());
   }
   const TopicRule& own = rule(id.topic);
   if (id.kind != storage::packs::IdKind::event) { return keeps_claim(id, own); }
   return id.log_index >= own.created_at && id.offset >= own.first_id_offset() &&
          id.time_ms >= own.ids_from(copy_.horizon_.time_ms, copy_.horizon_.leaps);
+}
+
+bool PackRules::is_loose_key(const storage::packs::Id& key) const {
+  const auto results = decode_batch_results(key.detail);
+  return results && results->last_offsets.empty() && !results->is_held(key.log_index, key.time_ms, key_horizon());
+}
+
+bool PackRules::keys_may_outlast(TopicId topic) const {
+  const RuleCopy::Named* const envelopes = find(kScheduleTopic);
+  return rule(topic).has_window() || (envelopes != nullptr && envelopes->topic == topic);
+}
+
+KeyHorizon PackRules::key_horizon() const {
+  return {.rule_of = [this](std::string_view topic) { return rule(topic); },
+          .now_ms = copy_.horizon_.time_ms,
+          .leaps = copy_.horizon_.leaps};
 }
 
 bool PackRules::keeps_claim(const storage::packs::Id& id, const TopicRule& own) const {

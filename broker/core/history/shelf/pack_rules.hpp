@@ -13,6 +13,7 @@
 
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/state/query/topic_usage.hpp"
+#include "broker/core/state/tables/ids/batch_key.hpp"
 #include "storage/packs/rows.hpp"
 
 namespace weir::broker {
@@ -52,6 +53,7 @@ class RuleCopy {
   Position known_to_;
   raft::Index known_at_;
   raft::Index rows_from_;  ///< Topics::rows_from
+  raft::Index dedup_rule_since_;
   Horizon horizon_;
   std::shared_ptr<const wire::PositionSet> compacted_ = std::make_shared<const wire::PositionSet>();
   bool has_holes_ = false;
@@ -82,6 +84,14 @@ class PackRules {
     return rule(topic).ids_from(copy_.horizon_.time_ms, copy_.horizon_.leaps);
   }
   [[nodiscard]] bool keeps(const storage::packs::Id& id) const;
+  /// Whether this key of a batch lasts only while anything before it does.
+  [[nodiscard]] bool is_loose_key(const storage::packs::Id& key) const;
+  /// Whether the key of a batch may outlast the ids of its events in this topic.
+  [[nodiscard]] bool keys_may_outlast(TopicId topic) const;
+  /// As far as keys of batches depend on it.
+  [[nodiscard]] wire::Level level_at(raft::Index index) const {
+    return index > copy_.dedup_rule_since_ ? wire::Level::dedup_rule : wire::Level::first;
+  }
   [[nodiscard]] bool is_compacted(std::string_view topic) const;
   /// Null if the topic keeps everything.
   [[nodiscard]] const RuleCopy::Named* find(std::string_view topic) const;
@@ -96,6 +106,7 @@ class PackRules {
 
  private:
   [[nodiscard]] bool has_forgotten() const { return copy_.of_others_ != TopicRule{}; }
+  [[nodiscard]] KeyHorizon key_horizon() const;
   [[nodiscard]] bool keeps_claim(const storage::packs::Id& id, const TopicRule& own) const;
 
   RuleCopy copy_;

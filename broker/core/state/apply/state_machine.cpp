@@ -172,7 +172,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
                                                         .packed_to = tables_.packs.last_position()});
   if (auto* changed = std::get_if<wire::TopicChanged>(&outcome)) {
     const TopicId topic = *tables_.topics.find(asked.topic);
-    if (tables_.topics[topic].forever_from == raft::Index{}) { tables_.ids.forget_forever(topic); }
+    if (tables_.topics[topic].dedup.forever_from == raft::Index{}) { tables_.ids.forget_forever(topic); }
     if (changed->what == wire::TopicWhat::removed) {
       follow_removal(scope(), topic);
       note_removal();
@@ -356,6 +356,7 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
   if (level() >= wire::Level::lost_envelopes && std::ranges::any_of(entry.floors, has_envelopes, &wire::Floor::topic)) {
     drop_lost_envelopes(scope());
   }
+  tables_.retained_delays.follow(entry.floors, tables_.schedule, time_ms_, tables_.topics);
   if (level() >= wire::Level::expiry) { end_topics(scope(), entry); }
   tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_));
   if (has_packs) { tables_.ids.forget_claims_before_ms(std::min(entry.claims_before_ms, time_ms_)); }

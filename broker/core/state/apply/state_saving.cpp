@@ -99,7 +99,7 @@ std::expected<void, std::string> StateMachine::add_delta(std::string_view delta)
 /// while.
 void StateMachine::restore_forever_id(TopicId topic, const EventId& id, const ForeverRow& row) {
   const Topic& known = tables_.topics[topic];
-  if (known.forever_from == raft::Index{} || row.log_index < known.forever_from) { return; }
+  if (known.dedup.forever_from == raft::Index{} || row.log_index < known.dedup.forever_from) { return; }
   tables_.ids.restore_forever(topic, hash_of(known.name, id), id, row);
 }
 

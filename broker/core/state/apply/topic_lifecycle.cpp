@@ -157,6 +157,11 @@ constexpr Lifecycle kScheduleLifecycle{.keeps_alive = has_delayed_events,
                                        .at_forgetting = rows_stay,
                                        .at_erasure = has_nothing_to_erase};
 
+void drop_retained_delays(const EndingTopic& topic) {
+  topic.tables.retained_delays.forget(topic.id);
+}
+constexpr Lifecycle kRetainedDelaysLifecycle = goes_with_topic(drop_retained_delays);
+
 // --- times to live
 
 bool has_timers(const Tables& tables, TopicId topic, std::uint64_t /*now_ms*/) {

@@ -283,25 +283,6 @@ std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view to
   return claim;
 }
 
-std::optional<IdMatch> IdSearch::match_batch(std::string_view key, const Past& past) const {
-  for (const PackedId& packed : past.packed_rows(hash_of_batch(key))) {
-    if (packed.is({}, {.source = {}, .id = key}) && is_kept(packed)) {
-      return IdMatch{.place = {}, .entry = nullptr, .packed = &packed};
-    }
-  }
-  for (const auto& place : places_of(hash_of_batch(key), past.places)) {
-    if (place.log_index < state_.first_needed()) { continue; }
-    IdMatch found{.place = place, .entry = past.entries(place.log_index)};
-    WEIR_CHECK(found.entry != nullptr);
-    const auto* events = found.entry->publish();
-    if (found.entry->command == raft::Command::batch && place.ordinal < events->request_count() &&
-        events->request(place.ordinal).request_id == key && is_batch_kept(found)) {
-      return found;
-    }
-  }
-  return std::nullopt;
-}
-
 wire::Claimed IdSearch::describe(const IdMatch& match) const {
   if (match.is_event()) { return {.state = wire::ClaimState::published_before, .original = original(match)}; }
   if (match.scheduled != nullptr) {
@@ -358,19 +339,9 @@ bool IdSearch::is_kept(const PackedId& packed) const {
     return topic && topics[*topic].rule().knows_event(offset, packed.row.time_ms, state_.time_ms(), state_.leaps());
   };
   if (packed.row.log_index < state_.first_index()) { return false; }
-  switch (packed.kind) {
-    case storage::packs::IdKind::event:
-      return is_retained(packed.name.topic, packed.row.offset) &&
-             is_in_window(packed.row.time_ms, *topics.find(packed.name.topic));
-    case storage::packs::IdKind::batch_key: {
-      const auto results = decode_batch_results(packed.detail);
-      return results && (results->last_offsets.empty() ||
-                         std::ranges::any_of(results->last_offsets,
-                                             [&](const auto& last) { return is_retained(last.first, last.second); }));
-    }
-    case storage::packs::IdKind::claim:
-    case storage::packs::IdKind::release:
-      break;
+  if (packed.kind == storage::packs::IdKind::event) {
+    return is_retained(packed.name.topic, packed.row.offset) &&
+           is_in_window(packed.row.time_ms, *topics.find(packed.name.topic));
   }
   return is_claim_kept(packed.name.topic, packed.row.log_index, packed.row.time_ms);
 }
@@ -401,27 +372,6 @@ bool IdSearch::is_above_floor(const IdMatch& match, TopicId topic) const {
 /// The window includes its last moment: an id of time t is known until t + window.
 bool IdSearch::is_in_window(std::uint64_t time_ms, TopicId topic) const {
   return time_ms >= state_.topics()[topic].rule().ids_from(state_.time_ms(), state_.leaps());
-}
-
-/// A batch that stored nothing, because all its events were duplicates, is remembered for as long as anything before it
-/// is retained.
-bool IdSearch::is_batch_kept(const IdMatch& match) const {
-  if (match.entry->index == state_.applied_index()) { return true; }
-  const wire::PublishView& events = *match.entry->publish();
-  const wire::RequestView request = events.request(match.place.ordinal);
-  const StoredEntry stored(match.entry, state_.topics());
-  bool stored_any = false;
-  for (std::uint32_t i = request.first_event; i < request.first_event + request.event_count; ++i) {
-    const auto given = stored.find(i);
-    if (!given) { continue; }
-    stored_any = true;
-    const auto topic = state_.topics().find_as_of(match.entry->index, topic_of(events, i));
-    if (topic &&
-        state_.topics()[*topic].rule().knows_event(given->offset, given->time_ms, state_.time_ms(), state_.leaps())) {
-      return true;
-    }
-  }
-  return !stored_any;
 }
 
 }  // namespace weir::broker

@@ -92,6 +92,11 @@ struct IdMatch {
   [[nodiscard]] bool is_release() const;
 };
 
+struct BatchMatch {
+  IdMatch place;
+  BatchResults results;  ///< without places, if it is of the entry that is being applied
+};
+
 /// Why an event with this id is refused: who has claimed it, and until when. `now_ms` is no later than that.
 [[nodiscard]] std::string claimed_text(const wire::Claimed& claimed, std::uint64_t now_ms);
 
@@ -133,8 +138,9 @@ class IdSearch {
   [[nodiscard]] bool has_ids_in_memory() const;
   /// How often this id was claimed for good and then released, as far as the log still says so (id_claims.cpp).
   [[nodiscard]] std::size_t releases(storage::IdHash hash, const wire::IdClaim& claim, const Past& past) const;
-  /// A batch is remembered by its key as long as one of its events is retained, or has its id remembered.
-  [[nodiscard]] std::optional<IdMatch> match_batch(std::string_view key, const Past& past) const;
+  /// The batch that this one repeats, or whose key it reuses (id_search_batches.cpp).
+  [[nodiscard]] std::optional<BatchMatch> match_batch(std::string_view key, const BatchScope& scope,
+                                                      const Past& past) const;
   [[nodiscard]] wire::Claimed describe(const IdMatch& match) const;
   /// Offset, position and time of the event that has this id.
   [[nodiscard]] wire::EventResult original(const IdMatch& match) const;
@@ -161,11 +167,13 @@ class IdSearch {
   [[nodiscard]] raft::Index first_remembered(std::string_view topic, std::uint64_t now_ms) const;
   /// Whether neither retention nor the topic's window for ids has passed it.
   [[nodiscard]] bool is_kept(const IdMatch& match) const;
+  /// Requires the id of an event, a claim or a release.
   [[nodiscard]] bool is_kept(const PackedId& packed) const;
   [[nodiscard]] bool is_claim_kept(std::string_view topic, raft::Index index, std::uint64_t time_ms) const;
   [[nodiscard]] bool is_above_floor(const IdMatch& match, TopicId topic) const;
   [[nodiscard]] bool is_in_window(std::uint64_t time_ms, TopicId topic) const;
-  [[nodiscard]] bool is_batch_kept(const IdMatch& match) const;
+  /// The batches with this key that still hold, in log order.
+  [[nodiscard]] std::vector<BatchMatch> batches_with(std::string_view key, const Past& past) const;
 
   const StateView& state_;
 };

@@ -23,4 +23,18 @@ bool is_same_content(const wire::Hash128& remembered, const wire::EventView& eve
          (level >= wire::Level::normal_content && remembered == wire::normal_content_digest(event));
 }
 
+std::string difference(const wire::EventView& stored, const wire::EventView& event) {
+  const auto digest = [](std::string_view content_type, std::string_view body) {
+    return wire::normal_content_digest({.content_type = content_type, .body = body});
+  };
+  std::string parts;
+  const auto add = [&parts](const char* part) { parts += (parts.empty() ? "another " : " and ") + std::string(part); };
+  if (stored.key != event.key) { add("key"); }
+  if (digest(stored.content_type, {}) != digest(event.content_type, {})) { add("content type"); }
+  if (digest(stored.content_type, stored.body) != digest(stored.content_type, event.body)) {
+    add("payload (spacing and order count)");
+  }
+  return parts.empty() ? std::string(kSomeDifference) : parts;
+}
+
 }  // namespace weir::broker

@@ -2,6 +2,9 @@
 // Values only: no thread rule.
 #pragma once
 
+#include <string>
+#include <string_view>
+
 #include "wire/event.hpp"
 #include "wire/level.hpp"
 
@@ -14,5 +17,10 @@ namespace weir::broker {
 [[nodiscard]] bool is_same_content(const wire::EventView& stored, const wire::EventView& event, wire::Level level);
 /// Compares with a remembered digest. One from the first level only stands for the spelling that was stored.
 [[nodiscard]] bool is_same_content(const wire::Hash128& remembered, const wire::EventView& event, wire::Level level);
+
+/// For a refusal: "another key and content type". Requires events that differ.
+[[nodiscard]] std::string difference(const wire::EventView& stored, const wire::EventView& event);
+/// The same where only a digest is left.
+inline constexpr std::string_view kSomeDifference = "another payload, key or content type";
 
 }  // namespace weir::broker

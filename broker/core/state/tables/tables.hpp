@@ -11,6 +11,7 @@
 #include "broker/core/state/tables/pack_table.hpp"
 #include "broker/core/state/tables/revocations.hpp"
 #include "broker/core/state/tables/schedule/key_timers.hpp"
+#include "broker/core/state/tables/schedule/retained_delays.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/tokens.hpp"
 #include "broker/core/state/tables/topics/header_sizes.hpp"

@@ -37,3 +37,5 @@ WEIR_TABLE(HeaderSizes, header_sizes, table<&Tables::header_sizes>(kVersionOfLev
 WEIR_TABLE(ErasedKeys, erased_keys, table<&Tables::erased_keys>(kVersionOfLevel7, 38), kErasedKeysLifecycle)
 WEIR_TABLE(LeapTable, leaps, table<&Tables::leaps>(kVersionOfLevel8, 39), kUnaffected)
 WEIR_TABLE(RemovedEvents, removed_events, table<&Tables::removed_events>(kVersionOfLevel8, 40), kRemovedEventsLifecycle)
+WEIR_TABLE(RetainedDelays, retained_delays, table<&Tables::retained_delays>(kVersionOfLevel8, 42),
+           kRetainedDelaysLifecycle)

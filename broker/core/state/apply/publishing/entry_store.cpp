@@ -107,7 +107,7 @@ void EntryStore::store_event(const PublishPlan& plan, std::uint32_t ordinal) {
   ++part.count;
   part.bytes += static_cast<std::uint32_t>(events_.body_size(ordinal));
   part.last = stored_++;
-  if (is_envelope(ordinal) && plan.request.takes.empty()) { schedule_event(ordinal); }
+  if (is_envelope(ordinal) && plan.request.takes.empty()) { schedule_event(plan, ordinal); }
   if (part.has_envelopes) { return; }
   ++applied_.stored;
   if (part.counts_headers) {

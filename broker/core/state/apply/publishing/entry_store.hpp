@@ -88,13 +88,14 @@ class EntryStore {
 
   // --- what an event changes besides its topic (entry_store_effects.cpp)
   /// The result of its envelope becomes that of a delayed event.
-  void schedule_event(std::uint32_t ordinal);
+  void schedule_event(const PublishPlan& plan, std::uint32_t ordinal);
   void follow_marks(const PublishPlan& plan, std::uint32_t ordinal);
   void note_delete(std::uint32_t ordinal);
   void remember_forever(const PublishPlan& plan, std::uint32_t ordinal);
   /// The result of a staged batch becomes what its first record is expected to get.
   void remember_batch(const PublishPlan& plan, wire::Published& published);
   void take_delayed(const wire::Take& take);
+  void note_delivery(const wire::Take& take, const ScheduledEvent& event);
   [[nodiscard]] TopicId whole_topic_of(std::uint32_t ordinal) const;
 
   [[nodiscard]] std::string_view topic_of(std::uint32_t ordinal) const {

@@ -1,4 +1,5 @@
 // What a stored event changes in other tables than that of its topic.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -25,7 +26,7 @@ std::uint32_t EntryStore::delayed_bytes(std::uint32_t ordinal) const {
                                     (counts_headers ? events_.counted_header_size(ordinal) : 0));
 }
 
-void EntryStore::schedule_event(std::uint32_t ordinal) {
+void EntryStore::schedule_event(const PublishPlan& plan, std::uint32_t ordinal) {
   const wire::EventResult stored = results_[ordinal];
   const DelayedEvent delayed = *open_envelope(events_.event(ordinal), stored.time_ms);
   const bool has_id = !delayed.event.id.empty() && topics_.remembers_ids(delayed.event.topic);
@@ -44,6 +45,10 @@ void EntryStore::schedule_event(std::uint32_t ordinal) {
     tables_.schedule.take(earlier->first);
     tables_.packs.note_removal(entry_.index, stored.time_ms);
   }
+  const bool has_key = !plan.request.request_id.empty() && state_.level() >= wire::Level::dedup_rule;
+  if (const TopicId topic{event.topic}; has_key && topics_[topic].dedup.delays_from_ms == 0) {
+    topics_.follow_delays_from(topic, stored.time_ms);
+  }
   results_[ordinal] = event.result(wire::Storing::scheduled);
   tables_.schedule.add(stored.position, std::move(event));
 }
@@ -51,7 +56,7 @@ void EntryStore::schedule_event(std::uint32_t ordinal) {
 void EntryStore::take_delayed(const wire::Take& take) {
   if (tables_.schedule.find(take.position) == nullptr) { return; }  // it has ended a timer
   if (!is_envelope(take.ordinal)) {
-    tables_.schedule.take(take.position);
+    note_delivery(take, tables_.schedule.take(take.position));
     return;
   }
   ScheduledEvent event = tables_.schedule.take_to_move(take.position);
@@ -59,6 +64,15 @@ void EntryStore::take_delayed(const wire::Take& take) {
   event.offset = moved.offset;
   event.stored_ms = moved.time_ms;
   tables_.schedule.add(moved.position, std::move(event));
+}
+
+/// A time that had passed counts as that of the first envelope, which a move has overwritten.
+void EntryStore::note_delivery(const wire::Take& take, const ScheduledEvent& event) {
+  const TopicId topic{event.topic};
+  if (topics_[topic].dedup.delays_from_ms == 0) { return; }
+  const wire::EventResult& stored = results_[take.ordinal];
+  const std::uint64_t scheduled_ms = event.number == take.position ? event.stored_ms : 0;
+  tables_.retained_delays.add({topic, stored.partition}, stored.offset, std::max(event.due_ms, scheduled_ms));
 }
 
 // --- keys, and the closing of a topic (docs/design/state.md#marks)

@@ -61,7 +61,7 @@ class PublishCheck {
     BatchDigest digest = {};                                ///< of the events that were compared
     BatchDigest stored_digest = {};                         ///< the same of that batch, unless it is packed
     std::uint32_t stored_first = 0;                         ///< the ordinal of its first event, unless it is packed
-    std::vector<BatchResults::Stored> packed_results = {};  ///< what it stored, if it is
+    std::vector<BatchResults::Stored> results_before = {};  ///< what it stored
     std::vector<wire::EventResult> results = {};
   };
   /// What the new events of the request need.

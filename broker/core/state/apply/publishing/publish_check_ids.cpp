@@ -32,8 +32,9 @@ PublishCheck::Duplicate PublishCheck::check_id(std::uint32_t ordinal) {
   const auto sibling = siblings_.find_or_add(hashes_[ordinal].low, ordinal, has_same_id);
   if (!sibling) { return std::nullopt; }
   if (!is_same_content(events_.event(*sibling), events_.event(ordinal), state_.level())) {
+    const std::string other = difference(events_.event(*sibling), events_.event(ordinal));
     return std::unexpected(id_reuse_without_event(
-        number, "the same id stands twice in this batch with different content; nothing was stored"));
+        number, "the same id stands twice in this batch, with " + other + "; nothing was stored"));
   }
   return SkippedEvent{.ordinal = ordinal, .why = SkippedEvent::Why::duplicate_of_sibling, .sibling = *sibling};
 }
@@ -45,7 +46,8 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
   if (match.scheduled != nullptr) {
     const ScheduledEvent& waiting = match.scheduled->second;
     if (is_same_content(waiting.content, event, level)) { return waiting.result(wire::Storing::scheduled); }
-    return std::unexpected(id_reuse_without_event(number, "this id belongs to a delayed event with other content"));
+    return std::unexpected(
+        id_reuse_without_event(number, "this id belongs to a delayed event with " + std::string(kSomeDifference)));
   }
   if (!match.is_event()) {
     const wire::Claimed claimed = search_.describe(match);
@@ -60,11 +62,13 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
   const bool is_same = match.row ? is_same_content(match.row->content, event, level)
                                  : is_same_content(match.entry->publish()->event(match.place.ordinal), event, level);
   if (is_same) { return stored; }
+  const std::string other =
+      match.row ? std::string(kSomeDifference) : difference(match.entry->publish()->event(match.place.ordinal), event);
   return std::unexpected(
       wire::Refused{.kind = wire::RefusalKind::id_reuse,
                     .event = number,
                     .offset = stored.offset,
-                    .detail = "this id was stored with other content at offset " + std::to_string(stored.offset.value) +
+                    .detail = "this id was stored with " + other + " at offset " + std::to_string(stored.offset.value) +
                               (stored.partition == 0 ? "" : " of partition " + std::to_string(stored.partition)) +
                               "; nothing was stored now"});
 }
@@ -85,11 +89,16 @@ PublishCheck::Progress PublishCheck::batch_key_is_new(Budget& budget) {
   const wire::RequestView& request = plan_.request;
   bool is_same = true;
   if (!recall_) {
-    const bool has_key = store_.is_batch() && !request.request_id.empty();
-    auto batch = has_key ? search_.match_batch(request.request_id, past_) : std::nullopt;
+    if (!store_.is_batch() || request.request_id.empty()) { return Progress::passed; }
+    const BatchScope scope = BatchScope::of(events_, request);
+    auto batch = search_.match_batch(request.request_id, scope, past_);
     if (!batch) { return Progress::passed; }
-    recall_ = Recall{.batch = *std::move(batch), .digest = BatchDigest(request.commits)};
-    is_same = begin_recall();
+    // The digest does not cover the topics of delayed events.
+    const bool has_same_topics = !batch->results.scope || batch->results.scope->topics == scope.topics;
+    recall_ = Recall{.batch = std::move(batch->place),
+                     .digest = BatchDigest(request.commits),
+                     .results_before = std::move(batch->results.events)};
+    is_same = has_same_topics && begin_recall();
   }
   for (; is_same && next_ < request.event_count; ++next_) {
     if (!budget.spend()) { return Progress::unfinished; }
@@ -101,8 +110,10 @@ PublishCheck::Progress PublishCheck::batch_key_is_new(Budget& budget) {
   }
   if (!is_same) {
     // No single event is at fault. This number stands for the whole batch.
-    return refuse(id_reuse_without_event(request.event_count,
-                                         "another batch was stored with this Idempotency-Key; nothing was stored now"));
+    return refuse(
+        id_reuse_without_event(request.event_count,
+                               "this Idempotency-Key was stored with another batch: a topic, id, payload, key, "
+                               "content type or commit differs; nothing was stored now"));
   }
   retried_events_ = request.event_count;
   outcome_ = wire::Published{.results = std::move(recall_->results)};
@@ -111,15 +122,12 @@ PublishCheck::Progress PublishCheck::batch_key_is_new(Budget& budget) {
 
 bool PublishCheck::begin_recall() {
   const IdMatch& batch = recall_->batch;
-  if (batch.packed != nullptr) {
-    recall_->packed_results = decode_batch_results(batch.packed->detail).value_or(BatchResults{}).events;
-    return recall_->packed_results.size() == plan_.request.event_count;
-  }
+  if (recall_->results_before.size() != plan_.request.event_count) { return false; }
+  if (batch.packed != nullptr) { return true; }
   const wire::RequestView stored = batch.entry->publish()->request(batch.place.ordinal);
   recall_->stored_digest = BatchDigest(stored.commits);
   recall_->stored_first = stored.first_event;
-  return stored.event_count == plan_.request.event_count &&
-         (state_.level() >= wire::Level::packs || stored.commits == plan_.request.commits);
+  return state_.level() >= wire::Level::packs || stored.commits == plan_.request.commits;
 }
 
 bool PublishCheck::recall_next() {
@@ -138,7 +146,7 @@ bool PublishCheck::recall_next() {
     }
     recall_->stored_digest.add(stored);
     given = batch.entry == entry_ ? std::optional(store_.result(before)) : earlier_entry(batch.entry).find(before);
-  } else if (const auto& stored = recall_->packed_results[next_]; stored.position != Position{}) {
+  } else if (const auto& stored = recall_->results_before[next_]; stored.position != Position{}) {
     given = {.offset = stored.offset,
              .position = stored.position,
              .time_ms = batch.packed->row.time_ms,

@@ -97,7 +97,8 @@ std::optional<wire::Refused> PublishCheck::reserve_id(std::uint32_t number) {
   const auto differs = [&](const StagedId::Key& key) { return tables_.staged_ids.find(key)->content != content; };
   if (plan_.staging->ids.try_emplace(hash, content).first->second != content ||
       std::ranges::any_of(reservations_of(tables_, hash), differs)) {
-    return id_reuse_without_event(number, "a transaction has this id with other content; nothing was stored");
+    return id_reuse_without_event(
+        number, "a transaction has this id with " + std::string(kSomeDifference) + "; nothing was stored");
   }
   return std::nullopt;
 }

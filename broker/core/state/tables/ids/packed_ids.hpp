@@ -5,12 +5,11 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/core/state/tables/ids/batch_key.hpp"
 #include "broker/core/state/tables/ids/forever_ids.hpp"
 #include "storage/packs/rows.hpp"
 #include "values/partition_name.hpp"
@@ -43,33 +42,5 @@ struct PackedId {
 /// The rows that were found, by hash. Those of one id are in log order.
 using PackedIds = std::map<storage::IdHash, std::vector<PackedId>>;
 [[nodiscard]] const PackedIds& no_packed_ids();
-
-/// Stands for all that makes two batches the same: their commits, and each event's topic, source, id and content.
-class BatchDigest {
- public:
-  BatchDigest() = default;
-  explicit BatchDigest(std::span<const wire::GroupPosition> commits);
-  void add(const wire::EventView& event);
-  [[nodiscard]] wire::Hash128 value() const { return value_; }
-
- private:
-  void add(wire::Hash128 one, wire::Hash128 other);
-  wire::Hash128 value_;
-};
-
-/// What a batch with a key stored.
-struct BatchResults {
-  struct Stored {
-    Offset offset;
-    Position position;  ///< 0 = the event was a duplicate
-    std::uint16_t partition = 0;
-  };
-  std::vector<Stored> events;
-  /// The last offset that it gave in each topic. The key is remembered while one of these events is retained.
-  std::map<std::string, Offset, std::less<>> last_offsets;
-};
-[[nodiscard]] std::string encode(const BatchResults& results);
-/// Empty if these are no such bytes.
-[[nodiscard]] std::optional<BatchResults> decode_batch_results(std::string_view bytes);
 
 }  // namespace weir::broker

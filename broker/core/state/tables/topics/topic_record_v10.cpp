@@ -30,10 +30,10 @@ void restore_settings(Topic& topic, ImageReader& image) {
   }
   if ((flags & kHasClaimsBefore) != 0) { topic.claims_before = raft::Index{image.u64()}; }
   if ((flags & kIsForever) != 0) {
-    topic.forever_from = raft::Index{image.u64()};
+    topic.dedup.forever_from = raft::Index{image.u64()};
     settings.back() = {.kind = wire::Setting::Kind::forever, .value = 0};
   }
-  if ((flags & kHasIdsFrom) != 0) { topic.ids_from_ms = image.u64(); }
+  if ((flags & kHasIdsFrom) != 0) { topic.dedup.ids_from_ms = image.u64(); }
   topic.settings = wire::TopicSettings::from(settings);
   topic.removed = (flags & kIsRemoved) != 0;
 }
@@ -115,14 +115,14 @@ void save_topic_v10(const TopicRecord& record, ImageWriter& image, std::uint16_t
   image.number(topic.removed_to.value);
   image.number(record.next_offset.value);
   auto settings = topic.settings.in_order();
-  const bool is_forever = topic.forever_from != raft::Index{};
+  const bool is_forever = topic.dedup.forever_from != raft::Index{};
   if (is_forever) {
     settings.back() = {};  // kIsForever says it
   }
   unsigned flags = topic.removed ? kIsRemoved : 0;
   flags |= topic.claims_before != raft::Index{} ? kHasClaimsBefore : 0;
   flags |= is_forever ? kIsForever : 0;
-  flags |= topic.ids_from_ms != 0 ? kHasIdsFrom : 0;
+  flags |= topic.dedup.ids_from_ms != 0 ? kHasIdsFrom : 0;
   for (std::size_t i = 0; i < settings.size(); ++i) {
     flags |= settings[i].kind != wire::Setting::Kind::unset ? 1U << i : 0;
   }
@@ -132,8 +132,8 @@ void save_topic_v10(const TopicRecord& record, ImageWriter& image, std::uint16_t
     image.number(setting.kind == wire::Setting::Kind::retained ? kSavedAsRetained : setting.value);
   }
   if (topic.claims_before != raft::Index{}) { image.number(topic.claims_before.value); }
-  if (is_forever) { image.number(topic.forever_from.value); }
-  if (topic.ids_from_ms != 0) { image.number(topic.ids_from_ms); }
+  if (is_forever) { image.number(topic.dedup.forever_from.value); }
+  if (topic.dedup.ids_from_ms != 0) { image.number(topic.dedup.ids_from_ms); }
   if (version >= kVersionWithPacks) {
     image.number(topic.last_position.value);
     image.number(topic.bytes);

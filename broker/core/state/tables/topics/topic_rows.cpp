@@ -33,7 +33,7 @@ void append_varint(std::string& out, std::uint64_t number) {
                     &topic.claims_before.value,
                     &topic.last_position.value,
                     &topic.bytes,
-                    &topic.ids_from_ms,
+                    &topic.dedup.ids_from_ms,
                     &topic.tombstones_to.value,
                     &topic.dates.removed_at.value,
                     &topic.dates.tombstones_at.value,

@@ -35,10 +35,8 @@ struct Topic {
   bool has_only_removals = false;  ///< it has holes, but was never compacted
   std::uint16_t partitions = 1;    ///< a later partition is a Topic of its own from its first event on, and says 1
   raft::Index claims_before = {};  ///< ids that were claimed by entries before this one went with the topic
-  raft::Index forever_from = {};   ///< ids that entries from this one on stored are remembered forever; 0 = none are
   Position last_position = {};     ///< of the last event, retained or not
   std::uint64_t bytes = 0;         ///< of the bodies that are retained, in packs and in the log
-  std::uint64_t ids_from_ms = 0;   ///< ids from before this log time had left a window that the topic once had
   Position tombstones_to = {};     ///< the last tombstone of a deleted key that compaction has removed
   struct Dates {
     /// removed_to when the topic last came back after a deletion. It only explains gaps, and is neither saved nor
@@ -61,11 +59,23 @@ struct Topic {
   bool expired = false;  ///< its last removal was an expiry
   bool pinned = false;   ///< it is never forgotten
   // --- from level 7 on
-  std::uint64_t outlived = 0;  ///< so many offsets below the floor have ids that count until their window ends
   /// Its last use without an event: while it lives, a claim of an id; once it has expired, one by Kafka's consumers.
   std::uint64_t used_ms = 0;
   /// What quotas add to `bytes`, which still count the events that compaction has removed.
   std::int64_t usage_correction = 0;
+
+  /// How long its ids, claims and keys of batches last, besides what `settings.dedup_ms` says.
+  struct Dedup {
+    std::uint64_t ids_from_ms = 0;  ///< ids from before this log time had left a window that the topic once had
+    raft::Index forever_from = {};  ///< ids that entries from this one on stored have rows in ForeverIds; 0 = none do
+    std::uint64_t outlived = 0;     ///< so many offsets below the floor have ids that count until their window ends
+    // --- from Level::dedup_rule on
+    raft::Index window_from = {};  ///< it has had a window, of whatever length, since this entry
+    /// Its delayed events that were due before this log time neither wait nor are retained. 0 = no batch with a key
+    /// has delayed an event for it, so nothing follows them.
+    std::uint64_t delays_from_ms = 0;
+  };
+  Dedup dedup = {};
 
   [[nodiscard]] bool was_compacted() const { return has_holes && !has_only_removals; }
   /// `closed`, `expired` and `pinned` as bits.
@@ -88,12 +98,14 @@ struct Topic {
   [[nodiscard]] TopicRule rule() const {
     return {.first_offset = first_offset,
             .claims_before = claims_before,
-            .ids_from_ms = ids_from_ms,
+            .ids_from_ms = dedup.ids_from_ms,
             .dedup = settings.dedup_ms,
             .created_at = created_at,
             .created_after = created_after,
             .pinned = pinned,
-            .outlived = outlived};
+            .outlived = dedup.outlived,
+            .window_from = dedup.window_from,
+            .delays_from_ms = dedup.delays_from_ms};
   }
 };
 

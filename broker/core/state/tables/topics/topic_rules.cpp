@@ -54,10 +54,11 @@ void RuleHistory::save(const Record& record, ImageWriter& image, std::uint16_t v
   if (version < kVersionOfLevel7) { return save_rule_v10(record.entry, rule, image, version); }
   RowWriter writer;
   const schema::Setting dedup = setting_for_row(rule.dedup);
-  writer.finish(schema::CreateTopicRule(writer.builder(), record.entry, rule.first_offset.value,
-                                        rule.claims_before.value, rule.ids_from_ms, &dedup, rule.created_at.value,
-                                        rule.created_after.value, rule.pinned, rule.outlived),
-                image);
+  writer.finish(
+      schema::CreateTopicRule(writer.builder(), record.entry, rule.first_offset.value, rule.claims_before.value,
+                              rule.ids_from_ms, &dedup, rule.created_at.value, rule.created_after.value, rule.pinned,
+                              rule.outlived, rule.window_from.value, rule.delays_from_ms),
+      image);
 }
 
 RuleHistory::Record RuleHistory::restore_record(ImageReader& image) {
@@ -73,7 +74,9 @@ RuleHistory::Record RuleHistory::restore_record(ImageReader& image) {
                    .created_at = raft::Index{row->created_at()},
                    .created_after = Position{row->created_after()},
                    .pinned = row->pinned(),
-                   .outlived = row->outlived()}};
+                   .outlived = row->outlived(),
+                   .window_from = raft::Index{row->window_from()},
+                   .delays_from_ms = row->delays_from_ms()}};
 }
 
 void RuleHistory::save(ImageWriter& image, std::uint16_t version) const {

@@ -28,8 +28,14 @@ struct TopicRule {
   Position created_after = {};
   bool pinned = false;
   std::uint64_t outlived = 0;
+  raft::Index window_from = {};
+  std::uint64_t delays_from_ms = 0;
   friend bool operator==(const TopicRule&, const TopicRule&) = default;
 
+  /// Whether ids last for a time, whatever happens to their events. `forever` is the longest.
+  [[nodiscard]] bool has_window() const {
+    return dedup.kind == wire::Setting::Kind::value || dedup.kind == wire::Setting::Kind::forever;
+  }
   /// At log time `now_ms`, ids from before this time are forgotten.
   [[nodiscard]] std::uint64_t ids_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const;
   /// The ids of events below this offset are gone, whatever their window.

@@ -119,21 +119,6 @@ bool Topics::names_partitions(const Selector& selector) const {
   });
 }
 
-wire::Setting Topics::dedup(std::string_view name) const {
-  const auto known = has_dedup_settings() ? find(name) : std::nullopt;
-  return known ? rows_[*known].settings.dedup_ms : wire::Setting{};
-}
-
-wire::Setting Topics::dedup_of_new(std::string_view name) const {
-  return defaults_.rows().empty() || find_live(name) ? dedup(name)
-                                                     : defaults_.in_force(name, wire::TopicSettings{}).dedup_ms;
-}
-
-std::optional<TopicId> Topics::find_forever(std::string_view name) const {
-  const auto known = has_dedup_settings() ? find(name) : std::nullopt;
-  return known && rows_[*known].settings.dedup_ms.kind == SettingKind::forever ? known : std::nullopt;
-}
-
 bool Topics::keeps(const EntryRow& row) const {
   return std::ranges::any_of(row.topics, [this](const TopicPart& part) {
     return part.first_offset + part.count > rows_[part.topic].first_offset;
@@ -259,9 +244,9 @@ bool Topics::follow_defaults(When when, std::size_t looks, const std::function<v
       const Topic topic = rows_[each->second];
       const wire::TopicSettings own = topic.own_settings();
       if (!topic.removed && defaults_.in_force(topic.name, own) != topic.settings) {
-        const bool was_forever = topic.forever_from != raft::Index{};
+        const bool was_forever = topic.dedup.forever_from != raft::Index{};
         amend(each->second, own, Presence::live, when);
-        if (was_forever && rows_[each->second].forever_from == raft::Index{}) { forever_ended(each->second); }
+        if (was_forever && rows_[each->second].dedup.forever_from == raft::Index{}) { forever_ended(each->second); }
       }
     }
   }
@@ -316,16 +301,9 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   before_new_rule(topic);
   Topic& amended = rows_.change(topic);
   const wire::TopicSettings settings = presence == Presence::live ? defaults_.in_force(amended.name, own) : own;
-  if (settings.dedup_ms.kind != SettingKind::forever) {
-    amended.forever_from = {};
-  } else if (amended.forever_from == raft::Index{}) {
-    amended.forever_from = when.index;
-  }
   unlist_end(topic, amended);
   count_settings(amended, ~std::uint64_t{0});
-  if (settings.dedup_ms != amended.settings.dedup_ms) {
-    amended.ids_from_ms = amended.rule().ids_from(when.time_ms, leaps_);
-  }
+  change_window(amended, settings.dedup_ms, when);
   // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
   if (settings.compact == true && amended.settings.compact != true && has_holes_) {
     amended.dates.compacted_after = std::max(amended.dates.compacted_after, when.packed_to);
@@ -334,11 +312,12 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   amended.inherited = inherited_of(own.all(), settings.all());
   amended.has_holes = amended.has_holes || settings.compact == true;
   amended.has_only_removals = amended.has_only_removals && settings.compact != true;
-  if (amended.outlived != 0 && !ids_outlive_events(amended)) { amended.outlived = 0; }
+  if (amended.dedup.outlived != 0 && !ids_outlive_events(amended)) { amended.dedup.outlived = 0; }
   if (amended.removed || presence != Presence::live) { amended.used_ms = 0; }
   const bool is_dated = when.index >= rows_from_;
   if (presence != Presence::live) {
     amended.last_time_ms = 0;
+    amended.dedup.delays_from_ms = 0;
     amended.closed = false;
     amended.expired = presence == Presence::expired;
     amended.pinned = amended.pinned || (is_dated && !amended.expired);
@@ -351,20 +330,12 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   list_end(topic, amended);
 }
 
-/// The window that compaction sets by itself does not count.
-bool Topics::ids_outlive_events(const Topic& topic) const {
-  if (level_ < wire::Level::outliving_ids || topic.settings.dedup_ms.kind != SettingKind::value) { return false; }
-  wire::TopicSettings own = topic.own_settings();
-  own.compact = false;
-  return topic.settings.compact != true || defaults_.in_force(topic.name, own).dedup_ms.kind == SettingKind::value;
-}
-
 /// `more` is 1, or -1 for what the topic was until now.
 void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   counts_.removed += topic.removed ? more : 0;
   counts_.closed += topic.closed ? more : 0;
   counts_.dedup_set += topic.settings.dedup_ms.kind != SettingKind::unset ? more : 0;
-  counts_.outlived += topic.outlived != 0 ? more : 0;
+  counts_.outlived += topic.dedup.outlived != 0 || topic.dedup.delays_from_ms != 0 ? more : 0;
   counts_.compacted += topic.settings.compact == true ? more : 0;
   counts_.partitioned += topic.partitions > 1 ? more : 0;
   counts_.later_partition += !topic.removed && values::is_later_partition(topic.name) ? more : 0;
@@ -383,9 +354,12 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
     const std::array<std::string_view, 2> parts{std::string_view(bytes.data(), bytes.size()), topic.name};
     settings_digest_ ^= xxh3(parts);
   }
-  if (topic.ids_from_ms != 0) { settings_digest_ ^= xxh3(topic.name, topic.ids_from_ms); }
-  if (topic.outlived != 0 || topic.used_ms != 0) {
-    settings_digest_ ^= xxh3(topic.name, std::rotl(topic.outlived, 48) ^ topic.used_ms);
+  if (topic.dedup.ids_from_ms != 0) { settings_digest_ ^= xxh3(topic.name, topic.dedup.ids_from_ms); }
+  if (topic.dedup.outlived != 0 || topic.used_ms != 0) {
+    settings_digest_ ^= xxh3(topic.name, std::rotl(topic.dedup.outlived, 48) ^ topic.used_ms);
+  }
+  if (topic.dedup.window_from != raft::Index{} || topic.dedup.delays_from_ms != 0) {
+    settings_digest_ ^= xxh3(topic.name, ~(std::rotl(topic.dedup.window_from.value, 40) ^ topic.dedup.delays_from_ms));
   }
   if (topic.settings.expire_ms || topic.closed || topic.expired) {
     settings_digest_ ^= xxh3(topic.name, ~((topic.settings.expire_ms.value_or(0) << 3U) | topic.end_flags()));
@@ -434,9 +408,9 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
   Topic& raised = rows_.change(topic);
   kept_event_count_ -= floor.first_offset - floor.from;
   raised.first_offset = floor.first_offset;
-  if (const bool outlive = ids_outlive_events(raised); outlive || raised.outlived != 0) {
+  if (const bool outlive = ids_outlive_events(raised); outlive || raised.dedup.outlived != 0) {
     count_settings(raised, ~std::uint64_t{0});
-    raised.outlived = outlive ? raised.outlived + (floor.first_offset - floor.from) : 0;
+    raised.dedup.outlived = outlive ? raised.dedup.outlived + (floor.first_offset - floor.from) : 0;
     count_settings(raised, 1);
   }
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);

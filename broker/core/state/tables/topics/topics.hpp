@@ -83,7 +83,7 @@ class Topics {
   /// Whether any topic has Topic::has_holes.
   [[nodiscard]] bool has_holes() const { return has_holes_; }
 
-  // --- how long they remember ids (docs/design/publishing.md#how-long-an-id-is-remembered)
+  // --- how long they remember ids (topics_ends.cpp)
   /// Unset for a topic that does not exist.
   [[nodiscard]] wire::Setting dedup(std::string_view name) const;
   /// The same for an id that comes now: if the topic does not exist, the setting that it will get.
@@ -96,7 +96,7 @@ class Topics {
   /// False = all topics remember an id as long as its event.
   [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.rows().empty(); }
 
-  /// Whether retention has removed events whose ids may still count.
+  /// Whether retention has removed events whose ids, or keys of batches, may still count.
   [[nodiscard]] bool has_outlived_ids() const { return counts_.outlived != 0; }
 
   // --- their events
@@ -182,6 +182,8 @@ class Topics {
   void forget(TopicId topic);
   /// This entry claims an id of that name without a lease.
   void note_claim(std::string_view name, raft::Index index);
+  /// Raises Topic::Dedup::delays_from_ms.
+  void follow_delays_from(TopicId id, std::uint64_t due_ms);
   /// Sets Topic::used_ms.
   void note_use(TopicId id);
   /// The topics whose size or presence may have changed since the last call, while a pattern has a quota.
@@ -289,7 +291,9 @@ class Topics {
   /// Besides that, the only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
-  /// Whether somebody has given it a `dedup` duration, and the level lets that outlive retention.
+  /// Call this before the topic gets that setting.
+  void change_window(Topic& topic, wire::Setting dedup, When when) const;
+  /// Whether somebody has given it a `dedup` window, and the level lets that outlive retention.
   [[nodiscard]] bool ids_outlive_events(const Topic& topic) const;
   /// Call these before and after a change of what a topic has lost.
   void unlist_losses(TopicId topic);

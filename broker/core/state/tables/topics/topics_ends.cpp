@@ -1,4 +1,5 @@
-// Topics: how they begin, close, expire and are forgotten (docs/design/state.md#expiry), and what they lose.
+// Topics: how they begin, close, expire and are forgotten (docs/design/state.md#expiry), and what they lose:
+// ids and events.
 #include <algorithm>
 
 #include "broker/core/state/tables/topics/topics.hpp"
@@ -143,6 +144,58 @@ void Topics::unlist_end(TopicId id, const Topic& topic) {
 void Topics::list_end(TopicId id, const Topic& topic) {
   if (const std::uint64_t ms = topic.expire_ms()) { expiring_.put({topic.idle_since_ms() + ms, id}); }
   if (topic.may_be_forgotten()) { expired_.put({topic.remembered_from_ms(), id}); }
+}
+
+// --- when their ids, claims and keys of batches end (docs/design/publishing.md#ids)
+
+wire::Setting Topics::dedup(std::string_view name) const {
+  const auto known = has_dedup_settings() ? find(name) : std::nullopt;
+  return known ? rows_[*known].settings.dedup_ms : wire::Setting{};
+}
+
+wire::Setting Topics::dedup_of_new(std::string_view name) const {
+  return defaults_.rows().empty() || find_live(name) ? dedup(name)
+                                                     : defaults_.in_force(name, wire::TopicSettings{}).dedup_ms;
+}
+
+std::optional<TopicId> Topics::find_forever(std::string_view name) const {
+  const auto known = has_dedup_settings() ? find(name) : std::nullopt;
+  return known && rows_[*known].settings.dedup_ms.kind == wire::Setting::Kind::forever ? known : std::nullopt;
+}
+
+/// The window that compaction sets by itself does not count.
+bool Topics::ids_outlive_events(const Topic& topic) const {
+  const wire::Setting::Kind kind = topic.settings.dedup_ms.kind;
+  if (kind == wire::Setting::Kind::forever) { return level_ >= wire::Level::dedup_rule; }
+  if (level_ < wire::Level::outliving_ids || kind != wire::Setting::Kind::value) { return false; }
+  wire::TopicSettings own = topic.own_settings();
+  own.compact = false;
+  return topic.settings.compact != true || defaults_.in_force(topic.name, own).dedup_ms.kind == kind;
+}
+
+/// What the old setting has let go stays forgotten. Everything else is now up to the new one.
+void Topics::change_window(Topic& topic, wire::Setting dedup, When when) const {
+  const TopicRule before = topic.rule();
+  if (dedup != before.dedup) { topic.dedup.ids_from_ms = before.ids_from(when.time_ms, leaps_); }
+  if (!TopicRule{.dedup = dedup}.has_window()) {
+    topic.dedup.window_from = {};
+  } else if (!before.has_window() && level_ >= wire::Level::dedup_rule) {
+    topic.dedup.window_from = when.index;
+  }
+  if (dedup.kind != wire::Setting::Kind::forever) {
+    topic.dedup.forever_from = {};
+  } else if (topic.dedup.forever_from == raft::Index{}) {
+    topic.dedup.forever_from = when.index;
+  }
+}
+
+void Topics::follow_delays_from(TopicId id, std::uint64_t due_ms) {
+  if (due_ms <= rows_[id].dedup.delays_from_ms) { return; }
+  before_new_rule(id);
+  Topic& topic = rows_.change(id);
+  count_settings(topic, ~std::uint64_t{0});
+  topic.dedup.delays_from_ms = due_ms;
+  count_settings(topic, 1);
 }
 
 // --- what each has lost, and by which entry (docs/design/reading.md#gaps)

@@ -12,7 +12,7 @@ namespace {
 
 /// What the record of a topic takes without its name.
 constexpr std::size_t kTopicRecordMin = 16;
-constexpr std::size_t kTopicRecordMax = 376;
+constexpr std::size_t kTopicRecordMax = 400;
 
 }  // namespace
 
