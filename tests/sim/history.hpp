@@ -102,6 +102,8 @@ struct Coverage {
   std::uint64_t packed_duplicates = 0;
   std::uint64_t packed_claims = 0;
   std::uint64_t packed_keys = 0;
+  std::uint64_t shared_keys = 0;
+  std::uint64_t keys_of_other_tokens = 0;
   std::uint64_t packed_floors = 0;
   std::uint64_t packed_seeks = 0;
   std::uint64_t packed_starts = 0;

@@ -202,6 +202,8 @@ class Model {
     raft::Index index;
     std::vector<std::tuple<IdModel::Id, std::string>> events;  ///< with their bodies
     std::vector<std::uint64_t> stored;                         ///< their positions; 0 = it was a duplicate
+    std::uint64_t principal = 0;                               ///< 0 = its key counts for everybody
+    std::vector<const KnownId*> windows = {};                  ///< its key, in the window of each topic that has one
   };
 
   void apply_content(const raft::Entry& entry);
@@ -220,10 +222,16 @@ class Model {
   void apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit);
   [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request);
   [[nodiscard]] bool meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const;
-  /// Null if the key is not remembered.
-  [[nodiscard]] const Batch* find_batch(const std::string& key) const;
-  [[nodiscard]] std::vector<std::uint64_t> recall(const Batch& batch) const;
   std::uint64_t store(const wire::EventView& event);
+
+  // --- keys of batches (model_batch_keys.cpp)
+  /// Returns whether the key is known, and notes the answer if so.
+  bool answer_by_key(const std::string& key, const Batch& batch);
+  /// The batch that this one repeats, or whose key it reuses; null if there is none.
+  [[nodiscard]] const Batch* find_batch(const std::string& key, const Batch& batch) const;
+  [[nodiscard]] bool holds_key(const Batch& batch) const;
+  [[nodiscard]] std::vector<std::uint64_t> recall(const Batch& batch) const;
+  void remember_batch(const std::string& key, Batch batch);
 
   // --- delayed events (model_schedule.cpp)
   /// The waiting event that a request with this id finds; null if there is none.
@@ -315,8 +323,8 @@ class Model {
   Keys keys_;
   IdModel ids_;
   std::map<std::string, Topic, std::less<>> topics_;
-  std::set<std::string> bodies_;          ///< clients never use a body twice, except to repeat an event
-  std::map<std::string, Batch> batches_;  ///< the latest with each key
+  std::set<std::string> bodies_;                       ///< clients never use a body twice, except to repeat an event
+  std::map<std::string, std::vector<Batch>> batches_;  ///< by key, oldest first
   std::map<std::string, std::vector<BatchAnswer>> answers_;
   std::set<std::string> tokens_;
   std::uint64_t default_expire_ms_ = 0;

@@ -1,6 +1,5 @@
 // What PUBLISH and BATCH entries mean to the model.
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -49,19 +48,12 @@ void Model::apply(const wire::PublishView& entry) {
 
 std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wire::RequestView& request) {
   const std::string key(request.request_id);
-  Batch batch{.index = applied_index_, .events = {}, .stored = {}};
+  Batch batch{.index = applied_index_, .events = {}, .stored = {}, .principal = request.principal};
   for (std::uint32_t i = 0; i < request.event_count && !key.empty(); ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
     batch.events.emplace_back(id_of(event), event.body);
   }
-  if (const Batch* const before = find_batch(key)) {
-    coverage_.packed_keys += before->index <= packed_to_ ? 1 : 0;
-    answers_[key].push_back(
-        {.index = applied_index_,
-         .positions = before->events == batch.events ? recall(*before) : std::vector<std::uint64_t>()});
-    return {};
-  }
-  if (!accepts(entry, request)) { return {}; }
+  if (answer_by_key(key, batch) || !accepts(entry, request)) { return {}; }
   const bool may_repeat = !key.empty() || (request.producer && producers_.has_lost_track(request.producer->id));
   BatchAnswer answer{.index = applied_index_, .positions = {}};
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
@@ -84,7 +76,7 @@ std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wi
     answer.positions.push_back(known == nullptr ? batch.stored.back() : known->position);
   }
   if (!key.empty()) {
-    batches_[key] = std::move(batch);
+    remember_batch(key, std::move(batch));
     answers_[key].push_back(answer);
   }
   return std::move(answer.positions);
@@ -153,30 +145,6 @@ bool Model::meets_expectations(const wire::PublishView& entry, const wire::Reque
   });
 }
 
-/// A key is remembered while an event that it stored is retained. If it stored none, then while the history begins no
-/// later than its entry.
-const Model::Batch* Model::find_batch(const std::string& key) const {
-  const auto known = batches_.find(key);
-  if (known == batches_.end()) { return nullptr; }
-  const Batch& batch = known->second;
-  bool stored_any = false;
-  for (const std::uint64_t position : batch.stored) {
-    if (position != 0 && (!events_[position - 1].trimmed_by || !key_ids_.at(position)->to)) { return &batch; }
-    stored_any = stored_any || position != 0;
-  }
-  return !stored_any && batch.index >= first_index_ ? &batch : nullptr;
-}
-
-/// What was a duplicate is looked up by its id again.
-std::vector<std::uint64_t> Model::recall(const Batch& batch) const {
-  std::vector<std::uint64_t> positions = batch.stored;
-  for (std::size_t i = 0; i < positions.size(); ++i) {
-    const KnownId* const known = positions[i] == 0 ? ids_.find(std::get<0>(batch.events[i])) : nullptr;
-    if (known != nullptr) { positions[i] = known->position; }
-  }
-  return positions;
-}
-
 std::uint64_t Model::store(const wire::EventView& event) {
   Topic& topic = open_topic(std::string(event.topic));
   const std::uint64_t position = events_.size() + 1;
@@ -203,15 +171,6 @@ std::uint64_t Model::store(const wire::EventView& event) {
   topic.positions.push_back(position);
   topic.sums.push_back(topic.sums.back() + event.body.size());
   return position;
-}
-
-std::vector<BatchAnswer> Model::answers_after(const std::string& key, raft::Index index) const {
-  std::vector<BatchAnswer> found;
-  if (const auto known = answers_.find(key); known != answers_.end()) {
-    std::ranges::copy_if(known->second, std::back_inserter(found),
-                         [index](const BatchAnswer& answer) { return answer.index > index; });
-  }
-  return found;
 }
 
 }  // namespace weir::sim

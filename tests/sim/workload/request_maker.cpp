@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::size_t kLatest = 24;
 constexpr std::size_t kBatchMax = 40;
+/// One of them has no token.
+constexpr std::uint64_t kPrincipals = 5;
 
 void finish(Request& request) {
   wire::PublishBuilder builder;
@@ -29,6 +31,9 @@ void finish(Request& request) {
   auto bytes = builder.finish();
   WEIR_CHECK(bytes.has_value());
   request.bytes = *std::move(bytes);
+  if (const std::uint64_t principal = request.key.empty() ? 0 : request.number % kPrincipals) {
+    request.bytes = wire::with_principal(wire::PublishView::verify(request.bytes).value(), principal);
+  }
 }
 
 }  // namespace
@@ -110,6 +115,10 @@ void RequestMaker::draw_key(Request& request) {
   const Request& before = *earlier();
   if (!before.key.empty() && dice_.chance(1, 2)) {
     request.key = before.key;
+    if (before.acked && request.number % 3 == 0) {
+      request.is_copy = true;
+      request.events = before.events;
+    }
   } else if (before.acked && before.key.empty() && !before.claim && dice_.chance(1, 2)) {
     request.is_copy = true;
     if (dice_.chance(1, 2)) { request.events.clear(); }

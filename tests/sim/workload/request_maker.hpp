@@ -42,7 +42,8 @@ class RequestMaker {
   /// A recent repeatable request or an old one. Requires that there is one.
   [[nodiscard]] const std::shared_ptr<Request>& earlier();
   void draw_events(Request& request, std::size_t kind);
-  /// Gives the request a key, seldom a used one. Some such requests repeat events, or consist of them.
+  /// Gives the request a key, seldom a used one. Some such requests repeat events, or a whole batch. The principal
+  /// follows from the request's number.
   void draw_key(Request& request);
   /// For some of the events, whatever their keys. Seldom, there is no such partition.
   void choose_partitions(Request& request);
