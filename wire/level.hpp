@@ -69,6 +69,7 @@ enum class Level : std::uint16_t {
   held_keys = 8,           ///< the frame HoldReport, without which a leader lets held keys expire
   exact_floors = 8,        ///< a floor may lie within an entry; erased keys leave topics that are not compacted
   guarded_rows = 8,        ///< RETAIN entries note leaps of log time, and remove idle rows and ended revocations
+  topic_conditions = 8,    ///< TopicChange::expected and must_exist
   refused_commits = 8,     ///< TransactionState::refused
   removed_events = 8,      ///< TopicAction::remove_events
   dedup_rule = 8,          ///< a batch's key has a scope and a window; `forever` is the longest duration

@@ -150,6 +150,13 @@ struct Quota {
   [[nodiscard]] bool is_set() const { return bytes != 0 || topics != 0; }
 };
 
+/// What an ETag or `expect` says of a topic.
+struct ExpectedEnd {
+  Offset next;
+  std::optional<raft::Index> incarnation = {};  ///< empty = any
+  friend bool operator==(const ExpectedEnd&, const ExpectedEnd&) = default;
+};
+
 struct TopicChange {
   std::string topic;  ///< or a pattern with `*` or `**`, whose defaults are meant
   TopicAction action = TopicAction::put;
@@ -165,6 +172,8 @@ struct TopicChange {
   std::optional<Quota> quota = {};
   Hash128 key = {};  ///< of TopicAction::erase_key: key_hash()
   EventRemoval removal = {};
+  std::optional<ExpectedEnd> expected = {};  ///< of If-Match; from Level::topic_conditions on, like the next
+  bool must_exist = false;                   ///< `If-Match: *`, for an action that would create the topic
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }

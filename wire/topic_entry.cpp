@@ -111,6 +111,12 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
     change.quota = {.bytes = *bytes, .topics = table.quota_topics(), .tenant_level = table.tenant_level()};
     rules.number(std::max(*bytes, table.quota_topics()), "quota: below 2^62");
   }
+  if (const auto next = table.expected_next()) {
+    change.expected = ExpectedEnd{.next = Offset{*next}};
+    if (const auto index = table.expected_incarnation()) { change.expected->incarnation = raft::Index{*index}; }
+    rules.number(std::max(*next, table.expected_incarnation().value_or(0)), "expectation: below 2^62");
+  }
+  change.must_exist = table.must_exist();
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove_events,
@@ -141,13 +147,17 @@ raft::Bytes encode(const TopicEntry& entry) {
     const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
     const auto removed = encode_removed(builder, change.removal);
     const Quota quota = change.quota.value_or(Quota{});
+    const auto next = change.expected.transform([](const ExpectedEnd& end) { return end.next.value; });
+    const auto incarnation = change.expected.and_then([](const ExpectedEnd& end) {
+      return end.incarnation.transform([](raft::Index index) { return index.value; });
+    });
     changes.push_back(fbs::CreateTopicChange(
         builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes, &count, &dedup, lines, id_from,
         keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
         change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids,
         change.settings.expire_ms, change.unsets_expire, change.quota ? std::optional(quota.bytes) : std::nullopt,
         quota.topics, quota.tenant_level, change.key.high, change.key.low, removed, change.removal.checks_keys,
-        change.removal.timer_due_ms));
+        change.removal.timer_due_ms, next, incarnation, change.must_exist));
   }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

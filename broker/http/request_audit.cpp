@@ -60,7 +60,7 @@ void audit_request(Connection& connection, const Request& request, const Route* 
   const std::string target = request.method_text + ' ' + request.path + (query.empty() ? "" : '?' + query);
   const std::string status = std::to_string(response.status);
   const std::string outcome = response.outcome.empty() ? problem_detail(response) : response.outcome;
-  const bool has_body = is_done && route != nullptr && route->operation->description.contains("\"requestBody\"");
+  const bool has_body = is_done && route != nullptr && route->is(kReadsBody);
   const std::string body = has_body ? compacted(request.body) : "";
   const Audited what{.request = target,
                      .status = status,

@@ -10,6 +10,21 @@ namespace weir::broker::http {
 
 namespace {
 
+struct ConditionHeader {
+  std::string_view name;
+  std::string_view shown;
+  Conditions condition;  ///< 0 = no route honours it
+};
+constexpr auto kConditionHeaders = std::to_array<ConditionHeader>({
+    {"if-match", "If-Match", kIfMatch},
+    {"if-none-match", "If-None-Match", kIfNoneMatch},
+    {"if-unmodified-since", "If-Unmodified-Since", 0},
+    {"weir-expect", "Weir-Expect", kExpect},
+    {"weir-delay", "Weir-Delay", kDelay},
+    {"weir-deliver-at", "Weir-Deliver-At", 0},
+    {"weir-dry-run", "Weir-Dry-Run", 0},
+});
+
 bool matches(const Route& route, std::string_view path) {
   if (!route.takes_name()) { return path == route.path; }
   const std::string_view prefix = route.prefix();
@@ -76,15 +91,24 @@ std::expected<Match, Problem> find_route(const Request& request) {
   return Match{route, *std::move(name)};
 }
 
-std::optional<Problem> misplaced_dry_run(const Route& route, const Request& request) {
-  if (request.body.empty() || route.operation->body_bytes_max != nullptr || !route.is(kByLeader | kAudited)) {
+std::optional<Problem> refuse_conditions(const Route& route, const Request& request) {
+  if (route.method == Method::get || route.method == Method::head || route.method == Method::options) {
     return std::nullopt;
   }
-  const std::string_view described = route.operation->description;
+  for (const Field& field : request.fields) {
+    const auto* const header = std::ranges::find(kConditionHeaders, field.name, &ConditionHeader::name);
+    if (header == kConditionHeaders.end()) { continue; }
+    const bool is_for_any = header->condition == kIfMatch && field.value == "*";
+    if (route.honours(is_for_any ? kIfExists : header->condition)) { continue; }
+    return problem_of(bad_request("this route does not honour " + std::string(header->shown) +
+                                  (is_for_any ? ": *" : "") + ", and nothing was changed"));
+  }
   constexpr std::array<std::string_view, 3> kSpellings = {"dry_run", "dry-run", "dryRun"};
   const auto is_in_body = [&request](std::string_view name) { return request.body.contains(name); };
-  if (described.contains("\"requestBody\"") || std::ranges::none_of(kSpellings, is_in_body)) { return std::nullopt; }
-  const std::string remedy = described.contains("dry_run") ? "use ?dry_run=true" : "it has no dry run";
+  if (route.is(kReadsBody) || !route.is(kByLeader | kAudited) || std::ranges::none_of(kSpellings, is_in_body)) {
+    return std::nullopt;
+  }
+  const std::string remedy = route.honours(kDryRun) ? "use ?dry_run=true" : "it has no dry run";
   return problem_of(bad_request("this route reads no body, and nothing was changed; " + remedy));
 }
 

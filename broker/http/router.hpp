@@ -23,7 +23,8 @@ struct Match {
 
 [[nodiscard]] std::expected<Match, Problem> find_route(const Request& request);
 
-/// Refuses a change whose body asks for a dry run, if its route reads no body and would carry it out.
-[[nodiscard]] std::optional<Problem> misplaced_dry_run(const Route& route, const Request& request);
+/// Refuses a change with a condition that its route does not honour, which would be carried out regardless. Conditions
+/// in the URL are left to the route, which refuses every parameter that it does not know.
+[[nodiscard]] std::optional<Problem> refuse_conditions(const Route& route, const Request& request);
 
 }  // namespace weir::broker::http

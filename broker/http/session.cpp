@@ -252,8 +252,8 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   std::optional<Response> response;
   if (!match) {
     response = to_response(match.error());
-  } else if (const auto misplaced = misplaced_dry_run(*match->route, *request)) {
-    response = to_response(*misplaced);
+  } else if (const auto refused = refuse_conditions(*match->route, *request)) {
+    response = to_response(*refused);
   } else if (match->route->is(kByLeader) && request->has_token("prefer", "redirect")) {
     response = co_await redirect_to_leader(connection->thread_ptr(), request);
   } else if (match->route->is(kReadsReplica) && request->field(kMinCursorHeader)) {

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/batch_marker.hpp"
 #include "broker/http/api/event_input.hpp"
+#include "broker/http/api/expectation.hpp"
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -225,7 +227,11 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const 
   }
   auto key = key_of(request, limits);
   if (!key) { return std::unexpected(std::move(key.error())); }
-  return batch_of(*members, *std::move(key), lineage, limits, shared, next, level);
+  // `If-Match: *` is about the route itself, which exists.
+  const bool is_for_any = request.list("if-match") == "*" && !request.field("if-none-match");
+  const ParsedEnd tagged = is_for_any ? ParsedEnd() : parse_expectation(request, Query(), lineage.epoch);
+  if (!tagged) { return std::unexpected(tagged.error()); }
+  return batch_of(*members, *std::move(key), lineage, limits, shared, next, level, *tagged);
 }
 
 Taken take_copy(BatchRequest& batch, std::string_view text) {
@@ -245,12 +251,13 @@ bool BatchRequest::is_known_again() const {
 
 std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                               const Lineage& lineage, const HttpLimits& limits,
-                                              const EventInput& shared, const ClaimTexts& next, wire::Level level) {
+                                              const EventInput& shared, const ClaimTexts& next, wire::Level level,
+                                              const std::optional<wire::ExpectedEnd>& tagged) {
   BatchRequest batch;
   batch.timeout_ms = limits.publish_timeout_ms;
   wire::PublishBuilder builder;
   std::vector<wire::GroupChange> commits;
-  bool expects = false;
+  bool expects = tagged.has_value();
   const bool is_marked = level >= wire::Level::marks;
   for (const JsonMember& member : members) {
     Taken taken;
@@ -276,6 +283,10 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
     return refuse("last, ttl and replace go with events: 'publish' is empty");
   }
   if (batch.ids.empty()) { return without_events(std::move(batch), std::move(commits), expects); }
+  if (tagged && std::ranges::adjacent_find(batch.topics, std::not_equal_to()) != batch.topics.end()) {
+    return refuse("If-Match and If-None-Match are for a batch of one topic; use 'expect' in the body");
+  }
+  if (tagged) { expect_end(builder, batch.topics.front(), *tagged); }
   for (const auto& commit : commits) {
     builder.commit({.group = commit.group, .lease = commit.lease, .position = commit.to});
   }
@@ -283,7 +294,9 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   batch.key = std::move(key);
   auto bytes = builder.finish();
   // The marks must not lower the limits of a batch.
-  if (!bytes && is_marked) { return batch_of(members, std::move(batch.key), lineage, limits, shared, next); }
+  if (!bytes && is_marked) {
+    return batch_of(members, std::move(batch.key), lineage, limits, shared, next, {}, tagged);
+  }
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   batch.bytes = std::move(*bytes);
   return batch;
@@ -299,6 +312,9 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
   if (!timeout) { return std::unexpected(timeout.error()); }
   const auto atomic = parse_atomic(request, *query);
   if (!atomic) { return std::unexpected(atomic.error()); }
+  if (*atomic == Atomic::no && (request.field("if-match") || request.field("if-none-match"))) {
+    return refuse("atomic=false cannot be combined with If-Match or If-None-Match");
+  }
   const auto shared = shared_fields(request, *query, limits);
   if (!shared) { return refuse(shared.error()); }
   const ClaimTexts next = claim_texts(*query);

@@ -18,6 +18,7 @@
 #include "broker/service/write/write_content.hpp"
 #include "raft/types.hpp"
 #include "wire/group.hpp"
+#include "wire/topic.hpp"
 
 namespace weir::broker::http {
 
@@ -54,10 +55,11 @@ struct BatchRequest {
 [[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
                                                                const HttpLimits& limits, wire::Level level = {});
 /// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
-/// `shared`: see event_from_json(). `next`: see next_of().
+/// `shared`: see event_from_json(). `next`: see next_of(). `tagged`: what the headers expect of its one topic.
 [[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                                             const Lineage& lineage, const HttpLimits& limits,
                                                             const EventInput& shared = {}, const ClaimTexts& next = {},
-                                                            wire::Level level = {});
+                                                            wire::Level level = {},
+                                                            const std::optional<wire::ExpectedEnd>& tagged = {});
 
 }  // namespace weir::broker::http

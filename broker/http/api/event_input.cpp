@@ -152,7 +152,8 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
     event.key = cloud_event_value(request, *cloud);
   }
   if (auto checked = check_identity(event, limits); !checked) { return checked; }
-  auto due = parse_due(query.get("delay"), query.get("deliver_at"));
+  const auto deliver_at = query.get("deliver_at");
+  auto due = parse_due(query.get("delay") || deliver_at ? query.get("delay") : request.field("weir-delay"), deliver_at);
   if (!due) { return std::unexpected(std::move(due.error())); }
   event.due = *std::move(due);
   if (auto taken = take_marks(event.marks, query); !taken) { return taken; }

@@ -102,6 +102,10 @@ void add_listed(std::vector<std::string>& names, std::string_view described, std
 std::string parameters_json(const Route& rule) {
   std::vector<std::string> names;
   add_listed(names, rule.operation->description, "parameters");
+  if (rule.honours(kIfMatch)) { names.emplace_back("if_match"); }
+  if (rule.honours(kIfNoneMatch)) { names.emplace_back("if_none_match"); }
+  if (rule.honours(kExpect)) { names.emplace_back("expect_header"); }
+  if (rule.honours(kDelay)) { names.emplace_back("delay_header"); }
   names.emplace_back("request_id");
   if (rule.is(kByLeader)) { names.emplace_back("prefer"); }
   if (rule.is(kReadsReplica)) { names.emplace_back("min_cursor"); }
@@ -132,6 +136,7 @@ std::string responses_json(const Route& rule) {
   std::vector<std::string> errors = {"400", "403", "429", "503"};
   if (rule.needs != Needs::nothing) { errors.emplace_back("401"); }
   if (member_of(described, "requestBody") != "{}") { errors.insert(errors.end(), {"413", "415"}); }
+  if (rule.honours(kIfMatch)) { errors.emplace_back("412"); }
   add_listed(errors, described, "problems");
   std::string json;
   JsonObject responses(json);

@@ -61,8 +61,9 @@ R"json({
   "id_header": {"name": "Weir-Id", "in": "header", "description": "The same as `Idempotency-Key`, without quotes.", "schema": {"type": "string"}, "example": "k-2"},
   "key_header": {"name": "Weir-Key", "in": "header", "description": "The same as `key`.", "schema": {"type": "string"}, "example": "A1"},
   "trace_header": {"name": "Weir-Trace", "in": "header", "description": "The same as `trace`.", "schema": {"enum": ["1"]}, "example": "1"},
-  "if_match": {"name": "If-Match", "in": "header", "description": "The same as `expect`, with the ETag of a HEAD request.", "schema": {"type": "string"}, "example": "\"e22qpnbaw-0\""},
-  "if_empty": {"name": "If-None-Match", "in": "header", "description": "The same as `expect=0`.", "schema": {"enum": ["*"]}, "example": "*"},
+  "if_match": {"name": "If-Match", "in": "header", "description": "Only if the topic has had no event since a HEAD request returned this ETag.", "schema": {"type": "string"}, "example": "\"e22qpnbaw-0\""},
+  "expect_header": {"name": "Weir-Expect", "in": "header", "description": "The same as `expect`.", "schema": {"type": "integer"}, "example": 0},
+  "delay_header": {"name": "Weir-Delay", "in": "header", "description": "The same as `delay`.", "schema": {"type": "string"}, "example": "10m"},
   "if_changed": {"name": "If-None-Match", "in": "header", "description": "The ETag of a cached copy.", "schema": {"type": "string"}, "example": "\"0\""},
   "last_event_id": {"name": "Last-Event-ID", "in": "header", "description": "Where server-sent events resume. It overrides `from`.", "schema": {"type": "string"}, "example": "e22qpnbaw.1"},
   "last_event_id_query": {"name": "lastEventId", "in": "query", "description": "The same as `Last-Event-ID`.", "schema": {"type": "string"}, "example": "e22qpnbaw.1"},
@@ -142,7 +143,7 @@ R"json({
   "transactional_id": {"name": "id", "in": "query", "required": true, "description": "The producer's `transactional.id`. The token needs `txn:` for it.", "schema": {"type": "string"}, "example": "billing-1"},
   "transaction_number": {"name": "number", "in": "query", "description": "Only the transaction with this number. Without it, or with 0, whichever is open.", "schema": {"type": "string"}, "example": "0"},
   "topics_after": {"name": "after", "in": "query", "description": "`next_after` of the page before.", "schema": {"type": "string"}, "example": "invoices"},
-  "if_none_match": {"name": "If-None-Match", "in": "header", "description": "Never change what exists.", "schema": {"enum": ["*"]}, "example": "*"},
+  "if_none_match": {"name": "If-None-Match", "in": "header", "description": "Never change what exists. For events, the same as `expect=0`.", "schema": {"enum": ["*"]}, "example": "*"},
   "claim_topic": {"name": "topic", "in": "query", "description": "Creates the group with these topics and patterns if it does not exist.", "schema": {"type": "array", "items": {"type": "string"}}, "example": ["orders/**"]},
   "max": {"name": "max", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 1000}, "example": 10},
   "lease": {"name": "lease", "in": "query", "description": "How long the events are this worker's.", "schema": {"type": "string"}, "example": "30s"},
@@ -469,6 +470,7 @@ R"json({
   "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"enum": [true, "defaults"], "description": "`true` for a topic. A pattern loses only its defaults."}, "topics_removed": {"const": 0}, "next_offset": {"type": "integer"}}},
   "DryRun": {"type": "object", "required": ["dry_run", "topics", "events", "losses"], "properties": {
     "dry_run": {"const": true}, "topics": {"type": "integer"}, "events": {"type": "integer"},
+    "not_counted": {"type": "array", "description": "Further effects, if there are any.", "items": {"type": "object", "properties": {"effect": {"type": "string"}, "detail": {"type": "string"}}}},
     "losses": {"type": "array", "description": "Of the first 100 topics.", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "events": {"type": "integer"}, "of": {"type": "integer"}, "removed": {"type": "boolean"}}}}
   }},
   "Connections": {"type": "object", "required": ["connections", "total"], "properties": {

@@ -23,21 +23,10 @@ std::unexpected<HeadError> head_too_long(unsigned status, const char* what, std:
 
 /// True for fields that must be unique, as it would be unclear which of two applies.
 bool must_be_single(std::string_view name) {
-  static constexpr std::array<std::string_view, 15> kSingle = {"authorization",
-                                                               "content-encoding",
-                                                               "content-length",
-                                                               "content-type",
-                                                               "expect",
-                                                               "host",
-                                                               "idempotency-key",
-                                                               "last-event-id",
-                                                               "origin",
-                                                               "sec-websocket-key",
-                                                               "sec-websocket-version",
-                                                               "traceparent",
-                                                               "transfer-encoding",
-                                                               "weir-id",
-                                                               "weir-key"};
+  static constexpr auto kSingle = std::to_array<std::string_view>(
+      {"authorization", "content-encoding", "content-length", "content-type", "expect", "host", "idempotency-key",
+       "last-event-id", "origin", "sec-websocket-key", "sec-websocket-version", "traceparent", "transfer-encoding",
+       "weir-delay", "weir-expect", "weir-id", "weir-key"});
   return name.starts_with("ce-") || std::ranges::find(kSingle, name) != kSingle.end();
 }
 

@@ -329,7 +329,7 @@ constexpr Operation kGroupPutOperation{
     .handle = group_put_route,
     .description = R"json({
   "summary": "Create a group, or change its topics, its place, its order or its dead letters",
-  "parameters": ["timeout", "if_none_match"],
+  "parameters": ["timeout"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupSettings"}, "example": {"pattern": "orders/**", "cursor": "earliest", "max_deliveries": 5, "dead_letter": "dead"}}}},
   "headers": ["Weir-Durability"],
   "responses": {

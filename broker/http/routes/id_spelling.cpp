@@ -11,7 +11,7 @@ boost::asio::awaitable<std::expected<Plus, Failure>> plus_in_id(std::shared_ptr<
   // The caller parses the query again and reports its errors.
   const auto parsed = Query::parse(
       query, {"id", "source", "key", "expect", "ack", "timeout", "owner", "lease", "trace", "lines", "id_from", "keep"},
-      "id_from");
+      {"id_from"});
   if (!parsed || (!parsed->has_plus("id") && !parsed->has_plus("source"))) { co_return Plus::blank; }
   wire::IdClaim as_sent{.topic = std::move(topic),
                         .source = std::string(parsed->get("source").value_or("")),

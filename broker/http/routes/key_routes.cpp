@@ -113,7 +113,8 @@ Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest re
   std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
   tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});
   Response response = co_await kPublishOperation.handle(connection, std::move(tombstone), topic);
-  const bool is_conditional = query->get("expect") || request->field("if-match") || request->field("if-none-match");
+  const bool is_conditional = query->get("expect") || request->field("weir-expect") || request->field("if-match") ||
+                              request->field("if-none-match");
   if (response.status != 409 || is_conditional) { co_return response; }
   const HttpLimits& limits = connection->thread().limits();
   const auto shared = shared_fields(*request, *query, limits);

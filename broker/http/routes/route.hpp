@@ -63,6 +63,16 @@ inline constexpr Traits kOpenStatus = 256U;
 inline constexpr Traits kAudited = 512U;    ///< administrative, so the audit trail has a line for it
 inline constexpr Traits kEndless = 1024U;   ///< its response goes on until the client leaves
 inline constexpr Traits kHidesKey = 2048U;  ///< its line in the audit trail lacks the parameter `key`
+inline constexpr Traits kReadsBody = 4096U;
+
+/// The conditions that a route honours, combined with `|`. A route that changes something refuses all others with 400.
+using Conditions = unsigned;
+inline constexpr Conditions kIfMatch = 1U;   ///< with an ETag
+inline constexpr Conditions kIfExists = 2U;  ///< `If-Match: *`
+inline constexpr Conditions kIfNoneMatch = 4U;
+inline constexpr Conditions kExpect = 8U;  ///< `expect` and Weir-Expect
+inline constexpr Conditions kDelay = 16U;  ///< `delay` of events, and Weir-Delay
+inline constexpr Conditions kDryRun = 32U;
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId
@@ -71,8 +81,10 @@ struct Route {
   Needs needs;
   const Operation* operation;
   Traits traits = 0;
+  Conditions conditions = 0;
 
   [[nodiscard]] constexpr bool is(Traits trait) const { return (traits & trait) != 0; }
+  [[nodiscard]] constexpr bool honours(Conditions condition) const { return (conditions & condition) != 0; }
   [[nodiscard]] constexpr bool takes(Method asked) const {
     return asked == method || (asked == Method::head && is(kWithHead));
   }

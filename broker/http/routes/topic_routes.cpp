@@ -273,6 +273,8 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   if (!options) { co_return to_response(options.error()); }
   const Decision marked = options->is_copy ? mark_as_copy(asked, connection->session()->caller()) : Decision{};
   if (!marked) { co_return to_response(marked.error()); }
+  const Decision conditioned = co_await add_condition(thread, *request, asked, options->timeout_ms);
+  if (!conditioned) { co_return to_response(conditioned.error()); }
   const auto added = co_await add_kafka_configs(thread, request->body, asked, options->timeout_ms);
   if (!added) { co_return to_response(added.error()); }
   if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
@@ -420,7 +422,7 @@ constexpr Operation kTopicPutOperation{
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
   "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match.",
-  "parameters": ["timeout", "topic_dry_run", "topic_copy", "if_none_match"],
+  "parameters": ["timeout", "topic_dry_run", "topic_copy"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],
   "responses": {

@@ -4,12 +4,31 @@
 #include <variant>
 #include <vector>
 
+#include "broker/http/api/expectation.hpp"
 #include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_kafka_configs.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
+
+boost::asio::awaitable<Decision> add_condition(std::shared_ptr<NetThread> thread, const Request& request,
+                                               wire::TopicChange& asked, std::uint32_t timeout_ms) {
+  const std::optional<std::string> tags = request.list("if-match");
+  const bool needs_topic = asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change;
+  if (!tags || (*tags == "*" && needs_topic)) { co_return Decision{}; }
+  if (asked.is_of_pattern()) { co_return refuse("If-Match is for a topic; the defaults of a pattern have no tag"); }
+  asked.must_exist = *tags == "*";
+  if (asked.must_exist) { co_return Decision{}; }
+  // A node that has just started may not know the epoch yet.
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return passed; }
+  const auto status = co_await thread->status();
+  const ParsedEnd end = end_of_tags(*tags, status->epoch);
+  if (!end) { co_return std::unexpected(end.error()); }
+  asked.expected = *end;
+  co_return Decision{};
+}
 
 boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,
                                                                        std::string_view body, wire::TopicChange& asked,

@@ -11,6 +11,10 @@
 
 namespace weir::broker::http {
 
+/// Adds the request's If-Match to the change. The caller awaits this, and keeps `request` and `asked`.
+boost::asio::awaitable<Decision> add_condition(std::shared_ptr<NetThread> thread, const Request& request,
+                                               wire::TopicChange& asked, std::uint32_t timeout_ms);
+
 /// Adds to the change what `body` says of Kafka's configs, unless the topic has those already: then it needs no feature
 /// level. The caller awaits this, and keeps `body` and `asked`.
 boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,

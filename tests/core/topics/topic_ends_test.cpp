@@ -437,5 +437,26 @@ TEST(TopicContainers, BehaveLikeAStandardSet) {
   }
 }
 
+TEST(TopicCondition, IsCheckedWhenTheRemovalIsApplied) {
+  Applying log;
+  log.apply(level_entry(wire::Level::incarnations));
+  log.publish({{.events = {{.topic = "t"}}}});
+  const raft::Index incarnation = log.state.incarnation("t");
+  const auto refusal = [&log](std::uint64_t next, raft::Index of) -> std::optional<wire::RefusalKind> {
+    wire::TopicChange removal{.topic = "t", .action = wire::TopicAction::remove, .settings = {}};
+    removal.expected = wire::ExpectedEnd{Offset{next}, of};
+    const Applied applied = log.change(removal);
+    const auto* const refused = std::get_if<wire::Refused>(&applied.outcomes.at(0));
+    EXPECT_EQ(log.state.topics().find_live("t").has_value(), refused != nullptr);
+    return refused == nullptr ? std::nullopt : std::optional(refused->kind);
+  };
+  EXPECT_EQ(refusal(1, incarnation), wire::RefusalKind::level_too_low);
+  log.apply(level_entry(wire::Level::topic_conditions));
+  log.publish({{.events = {{.topic = "t"}}}});
+  EXPECT_EQ(refusal(1, incarnation), wire::RefusalKind::expectation_failed);
+  EXPECT_EQ(refusal(2, incarnation.next()), wire::RefusalKind::expectation_failed);
+  EXPECT_EQ(refusal(2, incarnation), std::nullopt);
+}
+
 }  // namespace
 }  // namespace weir::broker::test

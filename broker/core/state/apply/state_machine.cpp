@@ -16,6 +16,7 @@
 #include "broker/core/state/apply/reason_erasure.hpp"
 #include "broker/core/state/apply/topic_lifecycle.hpp"
 #include "broker/core/state/query/group_start.hpp"
+#include "broker/core/state/query/topic_condition.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
 
@@ -162,6 +163,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     tables_.senders.take(tables_.topics.defaults());
     return outcome;
   }
+  if (auto refused = check_condition(asked, version_of(*this, asked.topic))) { return *std::move(refused); }
   if (auto refused = refuse_senders(asked)) { return *std::move(refused); }
   const bool has_configs = asked.kafka_configs && asked.action != wire::TopicAction::remove;
   if (auto refused = has_configs ? tables_.kafka.notes.refuse(asked, tables_.topics) : std::nullopt) {
