@@ -106,6 +106,10 @@ DryRun::Loss loss_from(const boost::json::object& loss) {
           .is_removed = json_bool(loss, "removed") == true};
 }
 
+std::string effect_from(const boost::json::object& effect) {
+  return text_or(effect, "detail");
+}
+
 /// Older brokers refuse the parameter, as they do all that they do not know.
 Result<DryRun> dry_run(Client& client, HttpRequest request) {
   add_parameter(request.target, "dry_run", "true");
@@ -116,7 +120,8 @@ Result<DryRun> dry_run(Client& client, HttpRequest request) {
   return DryRun{.topics = json_u64(all, "topics").value_or(0),
                 .events = json_u64(all, "events").value_or(0),
                 .losses = list_from(all, "losses", loss_from),
-                .json = response->body};
+                .json = response->body,
+                .not_counted = list_from(all, "not_counted", effect_from)};
 }
 
 }  // namespace

@@ -106,7 +106,10 @@ struct DryRun {
   std::uint64_t events = 0;
   std::vector<Loss> losses = {};  ///< of the first topics
   std::string json = {};
+  std::vector<std::string> not_counted = {};  ///< further effects, as sentences
 };
+template <>
+inline constexpr auto kBound<DryRun> = std::tuple(&DryRun::topics, &DryRun::events, &DryRun::losses, &DryRun::json);
 /// These change nothing. The first two take a topic, or a pattern for its defaults.
 [[nodiscard]] Result<DryRun> dry_run_change(Client& client, std::string_view name, const TopicSettings& settings);
 [[nodiscard]] Result<DryRun> dry_run_remove(Client& client, std::string_view name);

@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/state/query/topic_condition.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/api/uncounted_effects.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -22,8 +24,8 @@ namespace {
 
 constexpr std::size_t kDryRunTopicsListed = 100;
 
-/// The retention that a topic would have. Empty: it would be removed.
-using RetentionAfter = std::function<std::optional<RetentionLimits>(const TopicInfo&)>;
+/// The settings that would be in force for a topic. Empty: it would be removed.
+using SettingsAfter = std::function<std::optional<wire::TopicSettings>(const TopicInfo&)>;
 using WouldLose = std::expected<std::uint64_t, Failure>;
 
 struct DryRunLosses {
@@ -86,25 +88,46 @@ asio::awaitable<WouldLose> beyond_retention(std::shared_ptr<NetThread> thread, T
   co_return lost;
 }
 
-Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, RetentionAfter retention_of) {
+asio::awaitable<Decision> foresee_condition(std::shared_ptr<NetThread> thread, wire::TopicChange asked) {
+  if (!asked.expected && !asked.must_exist) { co_return Decision{}; }
+  const auto selector = std::make_shared<const Selector>(Selector{.patterns = {Pattern::partition(asked.topic, 0)}});
+  const From from = FromLatest{};
+  const auto start = co_await thread->gateway().start_read(selector, from);
+  if (!start) { co_return std::unexpected(failure_of(start.error())); }
+  const TopicVersion version{start->topic_exists ? start->partitions : 0, start->next_offset, start->incarnation};
+  if (const auto refused = check_condition(asked, version)) {
+    co_return std::unexpected(failure_of(*refused, Retry::safe));
+  }
+  co_return Decision{};
+}
+
+Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, SettingsAfter settings_of,
+                    UncountedEffects uncounted) {
   DryRunLosses losses;
   TopicQuery query{.prefix = std::string(pattern.prefix())};
   do {
     TopicPage page = co_await thread->gateway().topics(query);
     for (const TopicInfo& topic : page.topics) {
       if (!pattern.matches(topic.name)) { continue; }
-      const std::optional<RetentionLimits> limits = retention_of(topic);
+      const std::optional<wire::TopicSettings> after = settings_of(topic);
       WouldLose lost = retained_events(topic);
-      if (limits) { lost = co_await beyond_retention(thread, topic, *limits); }
+      if (after) {
+        uncounted.add_change(thread->senders().defaults.in_force(topic.name, topic.settings), *after);
+        lost = co_await beyond_retention(thread, topic, limits_of(thread->limits().retention, *after));
+      } else {
+        uncounted.add_removal();
+      }
       if (!lost) { co_return to_response(lost.error()); }
-      if (*lost > 0 || !limits) { losses.add(topic, *lost, !limits); }
+      if (*lost > 0 || !after) { losses.add(topic, *lost, !after); }
     }
     query.after = std::move(page.next_after);
   } while (!query.after.empty());
   Response response = json_response({});
   JsonObject object(response.body);
   object.raw("dry_run", "true").number("topics", losses.topics).number("events", losses.events);
-  object.raw("losses", '[' + losses.listed + ']').end();
+  object.raw("losses", '[' + losses.listed + ']');
+  if (const std::string effects = uncounted.json(); !effects.empty()) { object.raw("not_counted", effects); }
+  object.end();
   response.body += '\n';
   response.is_dry_run = true;
   co_return response;
@@ -132,30 +155,36 @@ std::expected<ChangeOptions, Failure> change_options(const Request& request, con
 Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked, std::uint32_t timeout_ms) {
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
+  const Decision foreseen = co_await foresee_condition(thread, asked);
+  if (!foreseen) { co_return to_response(foreseen.error()); }
   Defaults defaults = thread->senders().defaults;
+  UncountedEffects uncounted;
   if (asked.is_of_pattern()) {
     const wire::Outcome outcome = defaults.change(asked);
     if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
       co_return to_response(failure_of(*refused, Retry::safe));
     }
-  } else if (asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change) {
+    if (const Defaults::Row* const row = defaults.find(asked.topic)) { uncounted.add_future(row->settings); }
+  } else {
     const auto known = co_await thread->gateway().topic(asked.topic);
-    if (!known) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
+    const bool needs_topic = asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change;
+    if (!known && needs_topic) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
+    if (!known) { uncounted.add_future(defaults.in_force(asked.topic, asked.settings)); }
   }
-  const RetentionAfter retention_of = [&](const TopicInfo& topic) -> std::optional<RetentionLimits> {
+  const SettingsAfter settings_of = [&](const TopicInfo& topic) -> std::optional<wire::TopicSettings> {
     if (!asked.is_of_pattern() && asked.action == wire::TopicAction::remove) { return std::nullopt; }
     const bool keeps_own = asked.is_of_pattern() || asked.action == wire::TopicAction::create;
-    const wire::TopicSettings own = keeps_own ? topic.settings : asked.applied_to(topic.settings);
-    return limits_of(thread->limits().retention, defaults.in_force(topic.name, own));
+    return defaults.in_force(topic.name, keeps_own ? topic.settings : asked.applied_to(topic.settings));
   };
-  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), retention_of);
+  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted);
 }
 
 Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms) {
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const RetentionAfter removes_all = [](const TopicInfo& /*topic*/) { return std::nullopt; };
-  co_return co_await tally_losses(thread, pattern, removes_all);
+  const SettingsAfter removes_all = [](const TopicInfo& /*topic*/) { return std::nullopt; };
+  const UncountedEffects none;
+  co_return co_await tally_losses(thread, pattern, removes_all, none);
 }
 
 }  // namespace weir::broker::http

@@ -163,8 +163,9 @@ ExitCode run_dry(const Invocation& invocation, const auto& ask) {
   for (const auto& [topic, events, of, is_removed] : found->losses) {
     table.add({escape(topic), std::to_string(events), std::to_string(of), is_removed ? "yes" : "no"});
   }
-  const std::string sum = "nothing was changed; this would delete " + std::to_string(found->events) + " events of " +
-                          std::to_string(found->topics) + " topics\n";
+  std::string sum = "nothing was changed; this would delete " + std::to_string(found->events) + " events of " +
+                    std::to_string(found->topics) + " topics\n";
+  for (const std::string& effect : found->not_counted) { sum += "not counted: " + escape(effect) + "\n"; }
   print_data(invocation.output() != Format::table ? found->json : found->losses.empty() ? sum : table.text() + sum);
   return ExitCode::ok;
 }

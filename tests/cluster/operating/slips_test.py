@@ -54,6 +54,11 @@ class Slips(CommandCase):
         self.assertEqual((self.weir("topic", "info", "dry/a"), self.weir("topic", "defaults")), before)
         self.assertIn("not found", self.weir_error("topic", "rm", "dry/none", "--dry-run"))
 
+    def test_a_dry_run_says_that_it_has_not_counted_compaction(self):
+        self.fill("table", 2)
+        shown = self.weir("topic", "set", "table", "--compact", "--dry-run")
+        self.assertIn("not counted: compaction deletes every event whose key has a later one", shown)
+
     def test_a_dry_run_in_a_body_that_is_not_read_is_refused(self):
         self.fill("kept", 2)
         for method, path, remedy in [

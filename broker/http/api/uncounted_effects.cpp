@@ -1,0 +1,52 @@
+#include "broker/http/api/uncounted_effects.hpp"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "broker/http/text/json_text.hpp"
+
+namespace weir::broker::http {
+namespace {
+
+/// Whether an id that the window `before` still covers may be outside `after`.
+bool may_forget_ids(wire::Setting before, wire::Setting after) {
+  using enum wire::Setting::Kind;
+  const auto follows_events = [](wire::Setting window) { return window.kind == unset || window.kind == retained; };
+  if (before.kind == off || after.kind == forever || (follows_events(before) && follows_events(after))) {
+    return false;
+  }
+  return before.kind != value || after.kind != value || after.value < before.value;
+}
+
+}  // namespace
+
+void UncountedEffects::add_change(const wire::TopicSettings& before, const wire::TopicSettings& after) {
+  if (after.compact == true && before.compact != true) { effects_.insert(Effect::compaction); }
+  const std::uint64_t expired_ms = before.expire_ms.value_or(0);
+  if (after.expire_ms > 0U && (expired_ms == 0 || after.expire_ms < expired_ms)) { effects_.insert(Effect::expiry); }
+  if (may_forget_ids(before.dedup_ms, after.dedup_ms)) { effects_.insert(Effect::shorter_dedup); }
+  if (after.expire_ms != before.expire_ms || after.dedup_ms != before.dedup_ms) { add_future(after); }
+}
+
+void UncountedEffects::add_future(const wire::TopicSettings& after) {
+  if (after.expire_ms > 0U && after.expire_ms < after.dedup_ms.value) { effects_.insert(Effect::expiry_ends_dedup); }
+}
+
+std::string UncountedEffects::json() const {
+  constexpr auto kTexts = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {"compaction", "compaction deletes every event whose key has a later one"},
+      {"expiry", "expire deletes a whole topic once it has been idle that long, which may be at once"},
+      {"shorter-dedup", "ids may be forgotten earlier, and a late retry is then stored again"},
+      {"expiry-ends-dedup", "expire is shorter than dedup, and a topic that expires loses its ids"},
+      {"removal", "a removed topic loses its ids, claims, delayed events and Kafka's committed offsets"},
+  });
+  std::string json;
+  for (const Effect effect : effects_) {
+    const auto& [name, detail] = kTexts.at(std::to_underlying(effect));
+    JsonObject(json += json.empty() ? '[' : ',').text("effect", name).text("detail", detail).end();
+  }
+  return json.empty() ? json : json + ']';
+}
+
+}  // namespace weir::broker::http

@@ -1,0 +1,29 @@
+// The effects of a change of topics that a dry run names, as it cannot count them (docs/api/topics.md#dry-runs).
+// Pure: no thread rule.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "wire/topic.hpp"
+
+namespace weir::broker::http {
+
+class UncountedEffects {
+ public:
+  /// Both are the settings in force.
+  void add_change(const wire::TopicSettings& before, const wire::TopicSettings& after);
+  /// Only what concerns events that have yet to come.
+  void add_future(const wire::TopicSettings& after);
+  void add_removal() { effects_.insert(Effect::removal); }
+  /// An array; empty if there is no such effect.
+  [[nodiscard]] std::string json() const;
+
+ private:
+  enum class Effect : std::uint8_t { compaction, expiry, shorter_dedup, expiry_ends_dedup, removal };
+
+  std::set<Effect> effects_;
+};
+
+}  // namespace weir::broker::http
