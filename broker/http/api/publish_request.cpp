@@ -84,7 +84,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
                             {"id",     "source",  "key",       "expect", "ack",   "timeout",    "trace",
                              "lines",  "id_from", "keep",      "atomic", "delay", "deliver_at", "id_reuse",
                              "status", "body",    "partition", "last",   "ttl",   "replace",    "id_join"},
-                            "id_from");
+                            {"id_from"});
   if (!query) { return std::unexpected(bad_request(std::move(query.error()))); }
   const auto senders = parse_sender_options(*query, request, of_topic);
   if (!senders) { return std::unexpected(bad_request(senders.error())); }
