@@ -37,9 +37,11 @@ def frame(opcode, payload=b"", fin=True, mask=True, rsv=0, length=None) -> bytes
 
 
 class WebSocket:
-    def __init__(self, port, path="/v1/ws", headers=None, timeout=20) -> None:
+    def __init__(self, port, path="/v1/ws", headers=None, timeout=20, context=None) -> None:
         self.socket = socket.create_connection((LOOPBACK, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if context:
+            self.socket = context.wrap_socket(self.socket, server_hostname=LOOPBACK)
         self.buffer = b""
         fields = {
             "Host": f"{LOOPBACK}:{port}",
