@@ -7,6 +7,7 @@ import gzip
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -23,6 +24,7 @@ ADDRESS = "localhost:7400"
 IN_PROXY_TEST = {"nginx in front of a cluster", "A web page with live events"}
 IN_MOVING_SUBSCRIBERS_TEST = {"HAProxy with health checks"}
 SDK = "cloudevents@10.0.0"
+WS = "ws@8.23.4"
 # A second mode of the SDK, and how it reads what a broker returns.
 READ = """
 import { HTTP } from "cloudevents";
@@ -191,6 +193,36 @@ class Recipes(unittest.TestCase):
                 wait_until(lambda: self.broker.client.get(group).json()["lag"] == 0, 20, "everything is committed")
             finally:
                 os.killpg(worker.pid, signal.SIGKILL)
+
+    def test_node_red(self):
+        npm.install(self.folder, WS)
+        flow = shutil.copy(Path(__file__).with_name("fixed_url_flow.mjs"), self.folder)
+        cluster = self.enterContext(Cluster(1))
+        (broker,) = cluster
+        (create,) = (text.replace(ADDRESS, broker.http_address) for text in blocks("Node-RED", "sh"))
+        url = re.search(r"`(ws://\S+)`", recipes()["Node-RED"])[1].replace(ADDRESS, broker.http_address)
+
+        def start(*fatal):
+            subprocess.run(["bash", "-c", create], capture_output=True, check=True)
+            line = ["node", flow, url, *blocks("Node-RED", "js"), *fatal]
+            process = self.enterContext(subprocess.Popen(line, stdout=subprocess.PIPE, text=True))
+            self.addCleanup(process.kill)
+            return process
+
+        def handles(process, published, expected):
+            broker.client.publish_lines("orders/new", [{"data": number} for number in published])
+            wait_until(lambda: broker.client.get("/v1/groups/flow").json()["lag"] == 0, 30, "everything is committed")
+            self.assertEqual([int(next(process.stdout)) for _ in expected], expected)
+
+        first = start("3")
+        handles(first, [1, 2], [1, 2])
+        broker.client.publish_lines("orders/new", [{"data": 3}, {"data": 4}])
+        self.assertEqual(first.communicate(timeout=60)[0], "3\n")
+        handles(start(), [5], [3, 4, 5])
+        broker.kill()
+        broker.start()
+        cluster.wait_for_leader()
+        handles(start(), [6], [6])
 
     def test_a_copy_of_a_topic_in_another_cluster(self):
         (command,) = blocks("A copy of a topic in another cluster", "sh")
