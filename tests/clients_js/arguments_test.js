@@ -21,7 +21,7 @@ const kSent = {
   from: 4, until: 5, order: "key", limit: 6, partition: 1, lanes: 8, max: 2, lease: 7_000, topic: "b", reason: "why",
   dryRun: true, count: false, through: "eaaaaaaaa.0", next: 2, query: {a: 1}, body: {a: 1}, data: 2,
   publish: [{topic: "b", data: 2}], commit: {group: "g", cursor: "eaaaaaaaa.1"}, token: "secret",
-  servers: "b.example:80",
+  servers: "b.example:80", offset: 2,
 };
 /** Those that show only later, or with others. */
 const kKept = {
@@ -97,13 +97,17 @@ const kPlaces = {
     use: (options) => weir.deleteKey("a", "", options),
   },
   cancel: {own: `source ${kCall}`, use: (options) => weir.cancel("a", "x", options)},
+  removeEvents: {
+    own: `offset partition key dryRun ${kCall}`, guards: "from until limit id source headers",
+    use: (options) => weir.removeEvents("a", options?.key ? options : merged({offset: 1}, options)),
+  },
   getKey: {own: `consistency ${kCall}`, use: (options) => weir.getKey("a", "k", options)},
   read: {
-    own: `from order limit key partition consistency ${kCall}`, values: {order: "desc"},
+    own: `from order limit key headers partition consistency ${kCall}`, values: {order: "desc"},
     use: (options) => weir.read("a", options),
   },
   subscribe: {
-    own: `from until key partition reconnectFor onNotice ${kCall}`,
+    own: `from until key headers partition reconnectFor onNotice ${kCall}`,
     use: (options) => weir.subscribe("a", options).next(),
   },
   table: {own: `onChange onLive reconnectFor ${kCall}`, use: (options) => weir.table("a", options).ready()},

@@ -48,6 +48,10 @@ export async function main(signal: AbortSignal): Promise<void> {
   phone.onState((state) => console.log(state === "signed-out", phone.state))();
   await phone.subscribe("a").subscribed();
   await phone.close();
+  const filter = {key: ["a", 7], headers: {status: ["failed"], region: "eu"}} as const;
+  console.log(await weir.read("a", filter), weir.subscribe("a", filter), (await weir.removeEvents("a", {key: 7})) + 1);
+  // @ts-expect-error: a removal takes one key
+  await weir.removeEvents("a", {key: ["a"]});
   // @ts-expect-error: times are milliseconds
   await weir.publish("a", 1, {key: "k", ttl: "30s"});
   // @ts-expect-error: an event needs data

@@ -63,7 +63,7 @@ class Table:
         client, group, claim = self.client, self.client.group("g"), self.claim
         places = {}
         for owner, names in (
-            (client, "publish publish_all get_key delete_key cancel read request"),
+            (client, "publish publish_all get_key delete_key remove_events cancel read request"),
             (group, "run create set_order replay resolve_waiting seek seek_to set_dead_letters"),
             (claim, "commit renew nack"),
         ):
@@ -86,6 +86,7 @@ class Table:
         own = parameters_of(function)
         named = {name: NEEDED.get(name, print) for name, one in own.items() if one.default is one.empty}
         named |= {"server": self.proxy.address} if "server" in own else {}
+        named |= {"offset": 0} if function.__name__ == "remove_events" and "key" not in options else {}
         named |= {name: value for name, value in options.items() if value is not None or name not in named}
         placed = [named.pop(name) for name in ("handler", "topics") if name in own]
         if "topics" in own:

@@ -77,6 +77,17 @@ class Groups:
                 call()
         self.assertEqual(self.done(self.group.info()).get("order"), None if is_older() else "key")
 
+    def test_filters_and_removals_work_or_name_the_upgrade(self):
+        self.direct.publish(self.name, 1)
+        for call in [
+            lambda: self.done(self.client.read(self.name, key=["a", "b"])),
+            lambda: self.done(self.client.read(self.name, headers={"a": "b"})),
+            lambda: self.done(self.client.remove_events(self.name, offset=0)),
+        ]:
+            refused = self.assertRaisesRegex(weir.WeirError, "^older-members: .*finish the upgrade")
+            with refused if highest_level(released()) < 8 else contextlib.nullcontext():
+                call()
+
 
 class GroupsOfThreads(Groups, both_clients.Blocking, unittest.TestCase):
     pass

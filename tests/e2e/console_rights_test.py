@@ -55,6 +55,14 @@ class WithTokens(unittest.TestCase):
         visible = "[...document.querySelectorAll(arguments[0])].filter((one) => one.offsetParent)"
         return self.browser.run(f"return {visible}.map((one) => one.textContent)", selector)
 
+    def test_only_who_may_change_a_topic_is_offered_to_remove_its_events(self):
+        for token, is_offered in ((self.reader, False), (self.admin, True)):
+            self.browser.open("about:blank")
+            self.enter(token, "topics/orders/new")
+            self.browser.press("#events button", "")
+            self.assertEqual("Remove" in self.browser.wait_for_text("dialog.event", "customer-7"), is_offered)
+            self.browser.run("sessionStorage.clear()")
+
     def test_chromium_has_no_hint_for_the_login_form(self):
         self.browser.open(f"http://{self.broker.http_address}/ui/")
         self.browser.wait_for_text("#login-form", "Token")

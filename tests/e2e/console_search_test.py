@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """An operator finds and publishes an event in the console, in Chromium."""
 
+import json
 import re
 import subprocess
 import sys
@@ -13,7 +14,7 @@ from browser import Browser  # noqa: E402  (the path comes first)
 from cluster import binary, spawn, wait_until  # noqa: E402
 from command_case import CommandCase  # noqa: E402
 
-SHOWN = "return [...document.querySelectorAll('#events .value')].map((cell) => Number(cell.textContent))"
+SHOWN = "return [...document.querySelectorAll('#events .data')].map((cell) => Number(cell.textContent))"
 
 
 class Finding(CommandCase):
@@ -94,6 +95,66 @@ class Finding(CommandCase):
             self.browser.wait_for_text("#events .found .value", f"^{number}$")
         self.find("Find by id", "unknown")
         self.browser.wait_for_text(".tail .bad", "id")
+
+    def test_keys_and_headers_filter_the_last_events_new_ones_and_older_pages(self):
+        def payment(n):
+            return {"key": f"k {n % 4}", "headers": {"status": "a+b" if n % 3 == 0 else "paid"}, "data": n}
+
+        self.store(map(payment, range(300)))
+        self.open(f"topics/{self.topic}")
+        self.browser.press("[aria-label='Add a key']", "+")
+        self.browser.fill("[aria-label='Find by key']", "k 0")
+        self.browser.fill("[aria-label='Find by key']:nth-of-type(2)", "k 2")
+        self.find("Find by header", "status: a+b")
+        self.shows(294, 180, 6)
+        self.store(map(payment, range(300, 307)))
+        self.shows(306, 180, 6)
+        self.browser.press(".seek button", "Older")
+        self.shows(174, 0, 6)
+        self.find("Find by header", "status:new")
+        self.browser.wait_for_text(".tail .read", "^0 read")
+        self.store([{"key": "k 2", "headers": {"status": "new"}, "data": 400}])
+        self.shows(400, 400)
+
+    def remove(self, offset, answer="Remove"):
+        row = (
+            "[...document.querySelectorAll('#events [data-name=offset]')].find((one) => one.innerText === arguments[0])"
+        )
+        wait_until(
+            lambda: self.browser.run(f"const cell = {row}; cell?.click(); return Boolean(cell)", offset), 30, offset
+        )
+        self.browser.press("dialog.event button", "Remove")
+        self.browser.press("dialog form button", answer)
+
+    def test_an_event_is_removed_after_a_question(self):
+        self.publish(range(3))
+        self.open(f"topics/{self.topic}")
+        self.remove("0", "Cancel")
+        self.browser.press("dialog.event button", "Close")
+        self.remove("1")
+        self.browser.wait_for_text("#events", f"{self.topic} 1 was removed")
+        self.shows(2, 0, 2)
+        self.assertEqual([event["data"] for event in self.broker.client.events(self.topic)], [0, 2])
+
+    def test_a_refused_removal_says_why_and_keeps_the_row(self):
+        self.ask(201, "PUT", f"/v1/topics/{self.topic}", {"compact": True})
+        self.store([{"key": "k", "data": 7}])
+        self.open(f"topics/{self.topic}")
+        self.remove("0")
+        self.browser.wait_for_text("dialog.event .bad", "^The removal failed: .*latest")
+        self.shows(7, 7)
+
+    def test_a_row_of_an_earlier_topic_does_not_remove_the_event_that_has_its_offset_now(self):
+        self.publish([1])
+        (event,) = self.broker.client.events(self.topic)
+        self.open("topics")
+        script = f"""Promise.all([import("./event_removal.js"), import("./weir.js")]).then(([page, {{Weir}}]) => {{
+            const removed = page.removeEvent(new Weir(), {json.dumps({**event, "position": event["position"] - 1})});
+            document.querySelector("dialog").close("yes");
+            return removed;
+        }})"""
+        self.assertTrue(self.browser.evaluate(script))
+        self.assertEqual(self.broker.client.events(self.topic), [event])
 
     def test_a_stopped_search_asks_for_no_more_pages(self):
         self.open("topics")

@@ -46,6 +46,28 @@ class Keys(Compacted):
         self.assertEqual([(one["offset"], one["duplicate"]) for one in removals], [(6, False), (6, True)])
         self.weir_error("key", "get", self.topic, "b")
 
+    def test_event_rm_removes_by_offset_and_by_key_and_spares_the_latest_of_a_compacted_key(self) -> None:
+        self.assertIn("latest", self.weir_error("event", "rm", self.topic, "3"))
+        lines = "".join(json.dumps({"key": "ann" if n % 600 else "bob", "data": n}) + "\n" for n in range(1203))
+        self.weir("pub", "chat", "--content-type", "application/x-ndjson", stdin=lines)
+        self.assertEqual(
+            self.weir("event", "rm", "chat", "--key", "ann", "--dry-run"), "chat: would remove 1200 events\n"
+        )
+        self.assertEqual(self.weir("event", "rm", "chat", "--key", "ann"), "chat: removed 1200 events\n")
+        self.assertEqual([self.weir_json("event", "rm", "chat", "600")[0]["removed"] for _ in range(2)], [1, 0])
+        self.assertIn("has removed it", self.weir_error("get", "chat", "600"))
+        self.assertEqual(self.weir("sub", "chat", "--from", "0", "--until", "latest", "-o", "raw"), "0\n1200\n")
+
+    def test_sub_and_get_print_what_passes_a_filter(self) -> None:
+        events = [
+            {"key": f"k {n % 4}", "headers": {"status": ["paid", "a+b: ü", "7"][n % 3]}, "data": n} for n in range(12)
+        ]
+        self.broker.client.publish_lines("payments", events)
+        terms = ["--key", "k 0", "--key", "k 1", "--header", "Status:a+b: ü", "--header", "status:7", "-o", "raw"]
+        for verb, *words in (["sub", "--from", "earliest", "--until", "latest"], ["get", "--count", "9"]):
+            self.assertEqual(self.weir(verb, "payments", *words, *terms).split(), ["1", "4", "5", "8"])
+        self.assertEqual(self.weir("sub", "payments", "--order", "desc", *terms).split(), ["8", "5", "4", "1"])
+
     def test_a_key_may_be_the_name_of_a_command(self) -> None:
         self.weir("pub", "key", "key", "--key", "rm")
         self.assertEqual(self.weir("key", "get", "key", "rm"), "key 0 rm key\n")
