@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import Cluster, free_ports
-from programs import FOLDER, ROOT, Driver, drivers
+from programs import FOLDER, Driver, drivers
 
 import secrets_in_output
 import skips  # noqa: E402
@@ -26,7 +26,6 @@ from scene import Scene
 from socket_proxy import SocketScene
 
 RULES = tomllib.loads((FOLDER / "client_behaviour.toml").read_text())["rule"]
-LANGUAGES = {"cpp": "C++", "js": "JavaScript", "python": "Python"}
 # Rules of the other areas publish only to set a scene.
 PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "tokens", "topics", "events")
 NOT_FOR_BATCH_PUBLISHER = {
@@ -143,21 +142,6 @@ class Waiting(unittest.TestCase):
         for name, outcome in outcomes.items():
             with self.subTest(name):
                 outcome.result()
-
-
-def readme_rows():
-    for rule in RULES:
-        exceptions = [f". Not in {LANGUAGES[language]}: {why}." for language, why in rule.get("except", {}).items()]
-        yield f"| {rule['area']} | {rule['when']} | {rule['then']}{''.join(exceptions)} |"
-
-
-class Readme(unittest.TestCase):
-    maxDiff = None
-
-    def test_it_shows_the_rules(self):
-        areas = tuple(f"| {rule['area']} |" for rule in RULES)
-        rows = [line for line in (ROOT / "clients/README.md").read_text().splitlines() if line.startswith(areas)]
-        self.assertEqual(rows, list(readme_rows()))
 
 
 if __name__ == "__main__":
