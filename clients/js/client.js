@@ -6,6 +6,7 @@ import {Connection} from "./connection.js";
 import {EncodedEvents, eventOf} from "./encoding.js";
 import {WeirError, closedError} from "./error.js";
 import {Group} from "./groups.js";
+import {Holds} from "./holds.js";
 import {getKey, keyText} from "./keys.js";
 import {newerClaims, olderMembers, reasonOfError} from "./older_brokers.js";
 import {readPage} from "./pages.js";
@@ -26,6 +27,7 @@ class Client {
   #requests;
   #queue;
   #connection;
+  #holds;
   #brokerAge = newerClaims();
   /** @type {Set<Table>} */
   #tables = new Set();
@@ -39,6 +41,7 @@ class Client {
     this.#requests = new Requests(options);
     this.#queue = new PublishQueue(this.#requests, options);
     this.#connection = new Connection(this.#requests, options);
+    this.#holds = new Holds(this.#requests, this.#connection, options);
   }
 
   get state() {
@@ -57,8 +60,11 @@ class Client {
 
   async #close() {
     for (const table of this.#tables) table.close();
-    this.#connection.close();
     for (const worker of this.#workers.keys()) worker.stop();
+    // Their tombstones need the sockets.
+    const [hasHolds, released] = [this.#holds.size > 0, this.#holds.close()];
+    if (hasHolds) await released;
+    this.#connection.close();
     // Their handlers may still publish.
     if (this.#workers.size > 0) await Promise.allSettled(this.#workers.values());
     await this.#queue.close();
@@ -131,6 +137,11 @@ class Client {
   async deleteKey(topic, key) {
     const options = checkCall("deleteKey", arguments);
     return this.#publish(topic, {...options, data: null, key: keyText(key) || undefined, tombstone: true});
+  }
+
+  /** @param {string} topic @param {unknown} data */
+  async hold(topic, data) {
+    return this.#holds.hold(topic, data, checkCall("hold", arguments));
   }
 
   /** @param {string} topic */

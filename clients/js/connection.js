@@ -7,6 +7,7 @@
 import {Backoff} from "./backoff.js";
 import {Countdown} from "./countdown.js";
 import {WeirError, closedError} from "./error.js";
+import {Feed} from "./feed.js";
 import {Lines} from "./lines.js";
 import {pauseAfter} from "./members.js";
 import {requestOf} from "./requests.js";
@@ -88,8 +89,7 @@ export class Connection {
   #announced = "idle";
 
   /** @param {import("./requests.js").Requests} requests @param {import("./weir.js").ConnectOptions} options */
-  constructor(requests, options) {
-    const {openSocket, mayUseHttp} = chooseStreams(options);
+  constructor(requests, options, {openSocket, mayUseHttp} = chooseStreams(options)) {
     this.#requests = requests;
     this.#openSocket = openSocket;
     this.#socketIdentity = requests.newIdentity();
@@ -106,6 +106,10 @@ export class Connection {
     if (this.#isOffline || this.#backoff.failures >= kOfflineAfter) return "offline";
     if (this.#counts.connecting > 0 || this.#backoff.failures > 0) return "connecting";
     return this.#counts.stale > 0 ? "stale" : "live";
+  }
+
+  get hasSockets() {
+    return this.#openSocket !== undefined;
   }
 
   /** @param {(state: State) => void} listener */
@@ -182,20 +186,35 @@ export class Connection {
   }
 
   /**
-   * Does the work until the deadline. Time offline does not count, nor does waiting behind subscriptions that work.
+   * Publishes for a hold. Returns nothing if no socket works.
+   * @param {string} path of the same publish over HTTP
+   * @param {Wishes} wishes
+   * @param {(channel: import("./sockets.js").Channel) => import("./sockets.js").Tenant} make
+   */
+  async publish(path, wishes, make) {
+    if (this.#transport !== "websocket") return void this.#retrySocketLater();
+    const work = (/** @type {Attempt} */ attempt) => this.#onSocket(attempt, make);
+    return this.#inTime({...wishes, isStream: true, isFirm: true}, work, ["POST", path]);
+  }
+
+  /**
+   * Does the work until the deadline. For a subscription, time offline does not count, nor does waiting behind others
+   * that work.
    * @template T
    * @param {Wishes} wishes
    * @param {(attempt: Attempt) => Promise<T>} work
    */
-  async #inTime({deadline = this.#requests.deadline, signal, isFirm, ...wishes}, work) {
+  async #inTime({deadline = this.#requests.deadline, signal, isFirm, ...wishes}, work,
+      [method, path] = ["GET", "/v1/events"]) {
     const stop = new AbortController();
-    const request = requestOf("GET", "/v1/events", {...wishes, signal: stop.signal});
+    const request = requestOf(method, path, {...wishes, signal: stop.signal});
     const tries = new Tries(request, {shared: this.#backoff});
     /** @type {Attempt} */
     const attempt = {request, tries, isQueued: false, onProgress() {
       if (!isFirm && !tries.isRefused) countdown.restart();
     }};
-    const isPaused = () => this.#isOffline || (attempt.isQueued && !isFirm && this.#backoff.failures === 0);
+    const isPaused = () =>
+      method === "GET" && (this.#isOffline || (attempt.isQueued && !isFirm && this.#backoff.failures === 0));
     const countdown = new Countdown(deadline, isPaused, () => {
       stop.abort(wishes.identity.trouble ?? tries.summary());
     });
@@ -217,18 +236,29 @@ export class Connection {
    * Returns nothing if the transport has changed meanwhile.
    * @param {Attempt} attempt
    */
-  async #openFeed({request, tries, onProgress}) {
+  async #openFeed(attempt) {
+    const {path, wishes} = attempt.request;
     // A WebSocket has no Weir-Min-Cursor. A page does without: it would pay with two round trips.
-    if (!kIsBrowser) await this.#requests.awaitOwnWrites(request.wishes);
+    if (!kIsBrowser) await this.#requests.awaitOwnWrites(wishes);
+    const query = new URLSearchParams(path.slice(path.indexOf("?")));
+    const exchange = await this.#onSocket(attempt, (channel) => new Feed(query, channel));
+    return exchange && {exchange, stream: /** @type {Stream} */ (exchange.response.feed)};
+  }
+
+  /**
+   * Finds a socket whose broker accepts the tenant. Returns nothing if the transport has changed meanwhile.
+   * @param {Attempt} attempt
+   * @param {(channel: import("./sockets.js").Channel) => import("./sockets.js").Tenant} make
+   */
+  async #onSocket({request, tries, onProgress}, make) {
     /** @type {import("./transports.js").Transport} */
-    const transport = async (member, {path}, span) => {
-      const query = new URLSearchParams(path.slice(path.indexOf("?")));
+    const transport = async (member, _, span) => {
       while (this.#transport === "websocket") {
         if (span.isOver) throw span.reason;
         const shared = [...this.#sockets].find((one) => one.member === member && !one.isFull);
         this.#useToken(this.#socketIdentity);
         const socket = shared ?? this.#newSocket(member);
-        const replied = socket.subscribe(query, span, () => (span.touch(), onProgress()));
+        const replied = socket.admit(make, span, () => (span.touch(), onProgress()));
         if (!shared) socket.connect(/** @type {import("./socket_calls.js").Open} */ (this.#openSocket));
         const reply = await replied;
         if (reply.status !== 429 || !socket.isFull) return reply;
@@ -239,7 +269,7 @@ export class Connection {
       const onSocket = {...request, wishes: {...request.wishes, transport}};
       const exchange = await this.#requests.sendNow(onSocket, tries, Infinity);
       exchange.span.hold();
-      return {exchange, stream: /** @type {Stream} */ (exchange.response.feed)};
+      return exchange;
     } catch (error) {
       if (error instanceof WeirError && error.code === "refused" && error.status === kNoSocket.status) return undefined;
       throw error;

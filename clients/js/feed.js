@@ -12,7 +12,7 @@ const kWindowMax = 512;
 /**
  * @typedef {import("./connection.js").Stream} Stream
  * @typedef {import("./transports.js").Reply} Reply
- * @typedef {{send: (message: object) => void, close: () => void, token: () => string}} Channel its part of the socket
+ * @typedef {import("./sockets.js").Channel} Channel
  */
 
 /** @implements {Stream} */
@@ -73,6 +73,7 @@ export class Feed {
    */
   receive(message, size) {
     const {op} = message;
+    if (op === "hold-lost") return true;
     if (op === "event") {
       this.#count(size);
       this.#messages.push(message);
@@ -104,6 +105,10 @@ export class Feed {
       await new Promise((resolve) => this.#wake = () => resolve(undefined));
     }
     return this.#messages.length > 0 ? this.#messages.splice(0) : null;
+  }
+
+  end() {
+    this.#channel.send({op: "unsub"});
   }
 
   /**

@@ -64,7 +64,7 @@ export class NewerForm {
   /** By performance.now(). */
   #refusedUntil = -Infinity;
 
-  /** @param {(why: {reason?: string, name?: string}) => boolean} isRefusal */
+  /** @param {(why: {reason?: string, name?: string}, error: any) => boolean} isRefusal */
   constructor(isRefusal) {
     this.#isRefusal = isRefusal;
   }
@@ -78,7 +78,7 @@ export class NewerForm {
    * @param {unknown} error
    */
   note(error) {
-    const isRefusal = this.#isRefusal(reasonOfError(error));
+    const isRefusal = this.#isRefusal(reasonOfError(error), error);
     if (isRefusal) this.#refusedUntil = performance.now() + kAskAgainMs;
     return isRefusal;
   }
@@ -101,6 +101,9 @@ export const looseBatches = () => new NewerForm(({name}) => name === "atomic");
 /** Claims with an id, with a commit, or on a WebSocket. */
 export const newerClaims = () =>
   new NewerForm(({reason, name}) => reason === "unknown-op" || name === "claim_id" || name === "next");
+
+/** Publishes with `hold`. */
+export const newerHolds = () => new NewerForm(({name}, error) => name === "hold" || error?.code === "older-members");
 
 /**
  * Whether a nack was refused because the cluster cannot release events without counting the delivery.

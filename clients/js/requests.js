@@ -409,7 +409,7 @@ export class Requests {
       const response = await (wishes.hasOwnTraces ? untraced(send) : send());
       const echo = response.headers.get("Weir-Request-Id") ?? id;
       if (id && echo !== id) throw new Error("the response belongs to another request");
-      if (response.ok && wishes.isStream) return {member, response, text: "", body: null, span, token};
+      if (response.ok && wishes.isStream) return {member, response, text: "", body: response.ack ?? null, span, token};
       const content = await contentOf(response, span);
       span.close();
       return {member, response, text: content.text, body: content.body, span, token};

@@ -5,6 +5,7 @@ import {bytesOf} from "./json.js";
 // The limits of the API.
 const kDelayMaxMs = 366 * 24 * 3_600_000;
 const kLanesMax = 1_024;
+const kHoldTtlMinMs = 5_000;
 // No group has more leases.
 const kConcurrencyMax = 1_024;
 
@@ -100,6 +101,7 @@ const kConditions = {
 };
 /** Guards in calls that store events. */
 const kOfEvents = {
+  ...guard("hold", "call hold()"),
   ...guard("id", "give each event its own, or pass idempotencyKey to batch()"),
   ...Object.assign({}, ...[...Object.keys(kTiming), "tombstone"].map((name) => guard(name, "set it in each event"))),
 };
@@ -177,6 +179,13 @@ export const kCalls = {
       {...kOfEvents, ...kOfCommit, ...misplaced("it is a member of the batch", "commit", "publish")}),
   deleteKey: call("deleteKey", {topic: kTopic, key: kName}, {expect: kCount, ...kCall, ...kTombstone}, kOfEvent,
       kMayBeRead),
+  hold: call("hold", {topic: kTopic, data: kAny}, {
+    key: kName, ttl: number("a number of milliseconds from 5,000 to 366 days", (ms) =>
+      ms >= kHoldTtlMinMs && ms <= kDelayMaxMs),
+    source: kName, headers: kNamed, contentType: kText, onLost: kFunction, ...kCall,
+  }, misplaced("a held key cannot have it", "id", "delay", "deliverAt", "replace", "last", "tombstone")),
+  update: call("update", {data: kAny}),
+  release: call("release", {}),
   cancel: call("cancel", {topic: kTopic, id: kName}, {source: kName, ...kCall}),
   // Any other option may be meant to spare some events.
   removeEvents: call("removeEvents", {topic: kTopic},

@@ -1,6 +1,4 @@
-// One WebSocket that subscriptions share. Its Connection decides when there is one, and which token it has.
-
-import {Feed} from "./feed.js";
+// One WebSocket that subscriptions and holds share. Its Connection decides when there is one, and which token it has.
 
 // Pages cannot see pings, so the client asks for a sign of life: it ends this subscription, which never exists.
 const kProbeSid = 0;
@@ -10,6 +8,22 @@ const kUnusedMs = 1_000;
 
 /**
  * @typedef {import("./transports.js").Reply} Reply
+ *
+ * @typedef {object} Channel A tenant's part of the socket.
+ * @property {(message: object) => void} send adds its `sid`
+ * @property {(frame: string) => boolean} request adds its `rid`; false: the socket is not open
+ * @property {() => void} close
+ * @property {() => void} disconnect closes the whole socket
+ * @property {() => string} token
+ *
+ * @typedef {object} Tenant A subscription, or a held key.
+ * @property {Promise<Reply>} reply
+ * @property {(reply: Reply) => void} respond
+ * @property {() => void} begin sends its first message
+ * @property {(message: Record<string, any>, size: number) => boolean} receive returns whether more will come
+ * @property {() => void} end sends its last message
+ * @property {(error: unknown) => void} fail
+ * @property {(health: import("./connection.js").Health) => void} onHealth
  *
  * @typedef {object} Times
  * @property {number} probeEvery
@@ -33,7 +47,7 @@ export class SharedSocket {
   #token;
   /** @type {"opening" | "open" | "working" | "closed"} */
   #state = "opening";
-  /** @type {Map<number, Feed>} */
+  /** @type {Map<number, Tenant>} */
   #feeds = new Map();
   /**
    * The subscriptions that the broker has not confirmed, each with what it calls while events of others are ahead.
@@ -83,20 +97,25 @@ export class SharedSocket {
   }
 
   /**
-   * Settles with the broker's first word about the subscription, which lasts until the span ends.
-   * @param {URLSearchParams} query
+   * Settles with the broker's first word about the tenant, which stays until the span ends.
+   * @param {(channel: Channel) => Tenant} make
    * @param {import("./span.js").Span} span
    * @param {() => void} onProgress
    */
-  subscribe(query, span, onProgress) {
+  admit(make, span, onProgress) {
     const sid = ++this.#lastSid;
-    const send = (/** @type {object} */ message) => void (this.#feeds.has(sid) && this.#send({...message, sid}));
-    const feed = new Feed(query, {send, close: () => span.abort(), token: () => this.#token});
+    const feed = make({
+      send: (message) => void (this.#feeds.has(sid) && this.#send({...message, sid})),
+      request: (frame) => this.#sendText(`{"rid":${sid},${frame.slice(1)}`),
+      close: () => span.abort(),
+      disconnect: () => this.close(new Error("the WebSocket was closed to end a hold")),
+      token: () => this.#token,
+    });
     this.#feeds.set(sid, feed);
     this.#unconfirmed.set(sid, onProgress);
     feed.begin();
     span.onEnd(() => {
-      send({op: "unsub"});
+      feed.end();
       feed.fail(span.reason);
       this.#forget(sid, 0);
     });
@@ -109,10 +128,9 @@ export class SharedSocket {
    */
   turnAway(reply) {
     if (this.#state === "working") return;
-    for (const [sid, feed] of this.#feeds) {
-      this.#send({op: "unsub", sid});
-      feed.respond(reply);
-    }
+    const feeds = [...this.#feeds.values()];
+    for (const feed of feeds) feed.respond(reply);
+    for (const feed of feeds) feed.end();
     this.#feeds.clear();
     this.#unconfirmed.clear();
   }
@@ -164,7 +182,17 @@ export class SharedSocket {
 
   /** @param {object} message */
   #send(message) {
-    if (this.#state === "open" || this.#state === "working") this.#socket?.send(JSON.stringify(message));
+    this.#sendText(JSON.stringify(message));
+  }
+
+  /**
+   * Returns whether it was sent.
+   * @param {string} text
+   */
+  #sendText(text) {
+    const isOpen = this.#state === "open" || this.#state === "working";
+    if (isOpen) this.#socket?.send(text);
+    return isOpen;
   }
 
   #sendToken() {
@@ -190,12 +218,15 @@ export class SharedSocket {
       return this.#break(error);
     }
     if (this.#state !== "working" || this.#liveness !== "heard") this.#noteLife();
-    const {op, sid} = message;
+    // Only tokens have the `rid` 0.
+    const [op, sid] = [message.op, message.sid ?? (message.rid || undefined)];
     if (op === "event") for (const onProgress of this.#unconfirmed.values()) onProgress();
     if (sid === kProbeSid) this.#owner.onAlive();
     else if (this.#feeds.has(sid)) this.#deliver(sid, message, text.length);
+    else if (sid !== undefined) return;
     else if (op === "ack") this.#tokensInFlight--;
-    else if (op === "goaway" || (op === "error" && (sid ?? null) === null)) this.#endAsTold(message);
+    else if (op === "hold-lost") this.#tellOfLoss(message);
+    else if (op === "goaway" || op === "error") this.#endAsTold(message);
   }
 
   #noteLife() {
@@ -217,6 +248,11 @@ export class SharedSocket {
     if (problem?.type.endsWith(":quota") && !problem.safe_to_retry && this.#feeds.size > 1) this.isFull = true;
     if (this.#feeds.get(sid)?.receive(message, size)) return;
     this.#forget(sid, problem?.type.endsWith(":bad-request") ? kUnusedMs : 0);
+  }
+
+  /** @param {Record<string, any>} message a `hold-lost`, which names a key and no tenant */
+  #tellOfLoss(message) {
+    for (const [sid, feed] of [...this.#feeds]) if (!feed.receive(message, 0)) this.#forget(sid, kUnusedMs);
   }
 
   /** @param {Record<string, any>} message a `goaway`, or an error of the whole socket */

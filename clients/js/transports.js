@@ -12,8 +12,8 @@ import {callTransport, openWebSocket} from "./socket_calls.js";
  *     frame?: string, isWhole?: boolean}} Message `isWhole`: a GET whose body is read to its end before it is used
  * @typedef {Pick<Response, "status" | "ok" | "text"> & Partial<Pick<Response, "type" | "body">> &
  *     {headers: Pick<Headers, "get">, fields?: Record<string, string>, ack?: Record<string, any>,
- *      feed?: import("./feed.js").Feed}} Reply
- *     `fields`: all headers of node:http; `ack`: the response on a WebSocket, parsed; `feed`: a subscription there
+ *      feed?: import("./feed.js").Feed, held?: import("./held_key.js").HeldKey}} Reply
+ *     `fields`: all headers of node:http; `ack`: the response on a WebSocket, parsed; `feed`, `held`: its tenant
  * @typedef {(member: import("./members.js").Member, message: Message, span: import("./span.js").Span) =>
  *     Promise<Reply>} Transport Follows no redirect, touches the span when bytes move, and gives up when it ends.
  */
@@ -79,4 +79,13 @@ export function chooseStreams({fetch, transport = "auto"}) {
   // Node has no limit on connections.
   const prefersHttp = fetch || !open || open === openNodeSocket || kEndsWithRequest;
   return prefersHttp ? {openSocket: undefined, mayUseHttp: true} : {openSocket: open, mayUseHttp: canStream()};
+}
+
+/**
+ * The same for holds, where subscriptions use HTTP.
+ * @param {import("./weir.js").ConnectOptions} options
+ */
+export function chooseHoldSockets(options) {
+  const isDirect = kIsNode && !kIsBrowser && !options.fetch && options.transport !== "http" && canReplaceFetch();
+  return {openSocket: isDirect ? openNodeSocket : undefined, mayUseHttp: true};
 }

@@ -96,8 +96,8 @@ export interface Weir {
    */
   readonly onState: (listener: (state: State) => void) => () => void;
   /**
-   * Ends subscriptions and tables without an error, stops workers gracefully, waits until the queued publishes have
-   * settled, and closes the connections. Later calls fail with `closed`.
+   * Releases holds, ends subscriptions and tables without an error, stops workers gracefully, waits until the queued
+   * publishes have settled, and closes the connections. Later calls fail with `closed`.
    */
   close(): Promise<void>;
   /**
@@ -152,6 +152,14 @@ export interface Weir {
    */
   deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions & Undelayed): Promise<Published>;
   deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions): Promise<Published | Scheduled>;
+  /**
+   * Publishes an event whose key lasts while this client is connected, and about one `ttl` longer. The client publishes
+   * it again after a reconnect, and if the key is deleted or replaced by an event without a `ttl`. Without a WebSocket,
+   * or with older brokers, it does so three times in each `ttl`, and cannot notice that the key is taken.
+   *
+   * @example const hold = await weir.hold("online", {typing: false}, {key: "ann/tab-1", ttl: 10_000});
+   */
+  hold<T = any>(topic: string, data: T, options: HoldOptions): Promise<Hold<T>>;
   /**
    * Removes the event at an offset, or all events of a key, and returns how many. Await earlier publishes first. It is
    * safe to retry; the events of a request whose response was lost are not counted. `deadline` holds for each request
@@ -512,6 +520,30 @@ export interface Table<T = any> extends Iterable<WeirEvent<T>> {
   readonly closed: Promise<void>;
   /** Stops following. The rows stay readable. */
   close(): void;
+}
+
+/** `deadline` also holds for each `update()` and for `release()`; `signal` only for the first publish. */
+export interface HoldOptions extends CallOptions, Pick<EventOptions, "source" | "headers" | "contentType"> {
+  key: string | number;
+  /** In milliseconds, at least 5,000. Ten seconds outlast a failover. */
+  ttl: number;
+  /**
+   * The client has stopped holding the key: another event with a `ttl` has taken it (`conflict`), or a broker has
+   * refused to store it again. `update()` resumes the hold. Default: `console.warn`.
+   */
+  onLost?: (error: WeirError) => void;
+}
+
+export interface Hold<T = any> {
+  readonly topic: string;
+  readonly key: string;
+  /**
+   * Replaces the data. Of updates that wait for an earlier one, only the last is published. After an error, the hold
+   * keeps its former data.
+   */
+  update(data: T): Promise<void>;
+  /** Deletes the key, unless the hold was lost. After an error, the key expires. */
+  release(): Promise<void>;
 }
 
 export interface Group {

@@ -28,7 +28,7 @@ const kKept = {
   deadline: 50_000, signal: new AbortController().signal, wait: 1, nextLease: 7_000, repeat: true, reconnectFor: 1,
   concurrency: 1, renewFor: 1, onNotice: ignore, onChange: ignore, onLive: ignore, onGap: ignore, onError: ignore,
   tokenFile: "", tokenRetry: 1, answerTimeout: 50_000, silenceTimeout: 50_000, learnMembers: false, queueBytes: 1,
-  transport: "http", httpStreams: 1, fetch: (...given) => broker.fetch(...given),
+  onLost: ignore, transport: "http", httpStreams: 1, fetch: (...given) => broker.fetch(...given),
 };
 
 /** Refuses everything but the claims of the group "held". */
@@ -95,6 +95,10 @@ const kPlaces = {
   deleteKey: {
     own: `id source headers created rawHeaders keyBytes tombstone ${kTiming} expect ${kCall}`, silent: "tombstone",
     use: (options) => weir.deleteKey("a", "", options),
+  },
+  hold: {
+    own: `key ttl source headers contentType onLost ${kCall}`, guards: "id tombstone delay deliverAt last replace",
+    use: (options) => weir.hold("a", null, merged({key: "h", ttl: 9_000}, options)),
   },
   cancel: {own: `source ${kCall}`, use: (options) => weir.cancel("a", "x", options)},
   removeEvents: {

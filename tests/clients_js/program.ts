@@ -47,6 +47,9 @@ export async function main(signal: AbortSignal): Promise<void> {
     token: ({expiring}) => String(expiring)});
   phone.onState((state) => console.log(state === "signed-out", phone.state))();
   await phone.subscribe("a").subscribed();
+  const hold = await phone.hold("online", {typing: false}, {key: "ann/1", ttl: 10_000, onLost: ({code}) => code});
+  // @ts-expect-error: the data keeps its type
+  await hold.update("away").then(() => hold.release());
   await phone.close();
   const filter = {key: ["a", 7], headers: {status: ["failed"], region: "eu"}} as const;
   console.log(await weir.read("a", filter), weir.subscribe("a", filter), (await weir.removeEvents("a", {key: 7})) + 1);
