@@ -240,6 +240,9 @@ class Chat(Guide):
         wait_until(lambda: self.survivor.publish_lines("chat/messages", events).status < 300, 60, "stored", 0.05)
         self.lines += [f"user{n % AUTHORS} message {n}" for n in numbers]
 
+    def wait_for_held_keys(self, brokers, count):
+        wait_until(lambda: sum(one.metric("weir_held_keys") for one in brokers) == count, 60, "the tabs hold", 0.05)
+
     def scroll_to_the_beginning(self):
         """New messages arrive with each page. Half way, the leader dies."""
         for page in range(MESSAGES):
@@ -273,6 +276,7 @@ class Chat(Guide):
         self.browser.wait_for_text("#log", re.escape(MARKUP))
         self.browser.wait_for_text("#online", "^Online: ann, bob$")
         self.picture("chat")
+        self.wait_for_held_keys(self.brokers, 2)
         self.scroll_to_the_beginning()
         self.send("ann", "I have read it all.")
         shown = self.browser.evaluate("Array.from(document.querySelectorAll('section p'), (p) => p.textContent)")
@@ -280,6 +284,7 @@ class Chat(Guide):
 
         self.browser.wait_for_text("#online", "^Online: ann, bob$")
         self.assertEqual(self.text_of("[role=alert]"), "")
+        self.wait_for_held_keys(self.brokers[1:], 2)
         self.picture("chat-history")
         self.browser.close_tab(bobs_tab)
         self.browser.wait_for_text("#online", "^Online: bob$")
