@@ -107,6 +107,7 @@
 //
 // Version 12 adds the section of the LeapTable. In a job whose source has + 128, the leaps of its Horizon follow that:
 // a count u32, then so many {ms u64, ago u64}.
+// The section of RemovedEvents is one row of wire/state.fbs, behind its size u32.
 //
 // A reader refuses later versions and left-over bytes.
 #pragma once
