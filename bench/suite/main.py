@@ -19,7 +19,7 @@ from broker_client import Unreachable
 
 from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
 from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import accounting, live, mixed, outliving, rebalance, tenants, transactions, users
+from . import accounting, live, mixed, outliving, rebalance, removal, tenants, transactions, users
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -53,6 +53,7 @@ BENCHMARKS = (
     backlog.BACKLOG,
     bucket.BUCKET,
     keys.KEYS,
+    removal.REMOVING,
     scale.SCALE,
     expiry.EXPIRY,
     backwards.BACKWARDS,

@@ -145,6 +145,10 @@ class Figures(unittest.TestCase):
         self.assertEqual([one["events/s"] > 0 for (one,) in tables["rate"].values()], [True] * 2)
         self.assertEqual([one["p99 ms"] > 0 for (one,) in tables["large"].values()], [True] * 5)
 
+    def test_removal(self):
+        rows = self.take("removal", "--waiting", "2000", "--only", "waiting")[1]["others"]
+        self.assertGreater(rows["waiting"][0]["publishing, events/s"], 0)
+
     def test_keys(self):
         rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
         self.assertLess(rows["3 times"][0]["events left"], 300)

@@ -1,0 +1,86 @@
+"""What it costs to remove an event from a short and from a long topic, and what waiting removals cost others."""
+
+import time
+from argparse import ArgumentParser, Namespace
+from functools import partial
+from statistics import median
+
+from cluster import Broker
+
+from .history import BATCHES, PACK_SOON, wait_until_packed
+from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn, single
+from .testbed import CPU, NO_PACKS, RATE, Testbed, ask
+
+SHORT, REMOVALS, PAGES, BATCH = 1000, 200, 200, 1000
+REMOVAL, PAGE, PUBLISHING = ("a removal, µs", "a page of another topic, µs", f"publishing, {RATE}")
+WITHOUT, WITH = "none", "waiting"
+FAST_DISK = {"WEIR_DURABILITY": "os"}
+
+
+def microseconds(node: Broker, method: str, path: str) -> float:
+    began = time.monotonic()
+    ask(node.client, method, path)
+    return (time.monotonic() - began) * 1e6
+
+
+def by_offset(events: int, packing: dict[str, str], trial: Trial) -> Figures:
+    with Testbed(trial, 1, packing | FAST_DISK) as bed:
+        (node,) = bed
+        bed.fill(events, "--protocol bin --batch 100 --in-flight 1000 --no-ids --topic chat --payload 16")
+        if packing is PACK_SOON:
+            wait_until_packed(node, events, trial.options.seconds)
+        offsets = range(0, events, events // REMOVALS)
+        took = [microseconds(node, "DELETE", f"/v1/events/chat?offset={offset}") for offset in offsets]
+        if node.metrics()["weir_removed_events"] != len(offsets):
+            raise Failed("not all events were removed")
+        return {REMOVAL: median(took)}
+
+
+def write_chat(node: Broker, events: int) -> None:
+    """The events of the other topic lie between those that may be removed."""
+    headers = {"Content-Type": "application/x-ndjson"}
+    for _ in range(0, events, BATCH):
+        for path in ("chat?key=ann", "other"):
+            if node.client.request("POST", f"/v1/events/{path}", '{"data":1}\n' * BATCH, headers).status != 201:
+                raise Failed("a batch was refused")
+
+
+def remove_chat(node: Broker, events: int) -> None:
+    after = ""
+    while step := ask(node.client, "DELETE", f"/v1/events/chat?key=ann{after}").json().get("next"):
+        after = f"&after={step}"
+    if node.metrics()["weir_removed_events"] < events:
+        raise Failed("not all events were removed")
+
+
+def beside(trial: Trial) -> Rows:
+    for row in in_turn(trial.rows, trial.round_number):
+        with Testbed(trial, 1, NO_PACKS | FAST_DISK) as bed:
+            (node,) = bed
+            write_chat(node, trial.options.waiting)
+            if row == WITH:
+                remove_chat(node, trial.options.waiting)
+            starts = (page * trial.options.waiting // PAGES for page in range(PAGES))
+            pages = [microseconds(node, "GET", f"/v1/events/other?from={start}&limit={BATCH}") for start in starts]
+            published = bed.measure(f"pub {BATCHES} --topic load --payload 16")
+        yield row, {PAGE: median(pages), PUBLISHING: published[RATE], CPU: published[CPU]}
+
+
+def tables(options: Namespace) -> list[Table]:
+    def sizes(packing: dict[str, str]) -> list[Step]:
+        return [single(f"{events:,}", partial(by_offset, events, packing)) for events in (SHORT, options.events)]
+
+    others = [Step([WITHOUT, WITH], beside)]
+    return [
+        Table("log", "events in the log", sizes(NO_PACKS), relative=[REMOVAL]),
+        Table("packs", "events in packs", sizes(PACK_SOON), relative=[REMOVAL]),
+        Table("others", f"{options.waiting:,} removals", others, relative=[PAGE, PUBLISHING, CPU], upright=True),
+    ]
+
+
+def add_options(parser: ArgumentParser) -> None:
+    parser.add_argument("--events", type=int, default=10_000_000, help="of the long topic")
+    parser.add_argument("--waiting", type=int, default=100_000, help="removed events that await a purge")
+
+
+REMOVING = Benchmark("removal", "removing single events", tables, add_options, seconds=3, warm_up=1)
