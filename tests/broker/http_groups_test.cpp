@@ -37,6 +37,18 @@ class HttpGroups : public ::testing::Test {
   TestBroker broker;
 };
 
+TEST_F(HttpGroups, CommitARemovedEventThatIsLeasedAndSkipOneThatHoldsUpItsLane) {
+  for (const char* data : {"0", "1", "2"}) { publish("t?key=k", data); }
+  const Reply leased = claim("topic=t&order=key&max=1");
+  EXPECT_EQ(member(ask(broker, "DELETE /v1/events/t?offset=0").body, "removed"), "1");
+  EXPECT_EQ(commit(member(leased.body, "lease"), cursor_at("1")).status, 200U);
+  const std::string failing = member(claim("max=1").body, "lease");
+  EXPECT_EQ(ask(broker, "POST /v1/groups/g/nack?delay=1h&lease=" + failing).status, 200U);
+  EXPECT_EQ(claim("max=1").status, 204U);
+  EXPECT_EQ(member(ask(broker, "DELETE /v1/events/t?offset=1").body, "removed"), "1");
+  EXPECT_THAT(claim("max=1").body, HasSubstr(R"("offset":2)"));
+}
+
 TEST_F(HttpGroups, HandOutCommitAndGoOn) {
   publish("t", "0");
   publish("other", "1");

@@ -47,6 +47,47 @@ void create_topics(const TestBroker& broker, const std::string& prefix, int coun
   EXPECT_EQ(ask(broker, "POST /v1/batch", kJson, batch + "]}").status, 201U);
 }
 
+TEST(HttpTopics, LoseTheEventsOfAKeyInStepsAndNoneInADryRun) {
+  const TestBroker broker;
+  std::string events = "[1";
+  for (int i = 0; i < 1'000; ++i) { events += ",1"; }
+  ASSERT_EQ(ask(broker, "POST /v1/events/t?key=a+b&lines=data", kJson, events + "]").status, 201U);
+  ASSERT_EQ(ask(broker, "POST /v1/events/t?last=1", kJson, "2").status, 201U);
+  EXPECT_EQ(ask(broker, "DELETE /v1/events/t?offset=0&dry_run=true").body,
+            "{\"topic\":\"t\",\"removed\":1,\"dry_run\":true}\n");
+  for (const std::string line : {"DELETE /v1/events/t?key=a+b&dry_run=true", "DELETE /v1/events/t?key=a%20b"}) {
+    const std::string first = ask(broker, line).body;
+    EXPECT_EQ(member(first, "removed"), "1000") << line;
+    const std::string rest = ask(broker, line + "&after=" + member(first, "next")).body;
+    EXPECT_EQ(member(rest, "removed"), "1") << line;
+    EXPECT_THAT(rest, Not(HasSubstr("next")));
+  }
+  EXPECT_EQ(ask(broker, "DELETE /v1/events/t?offset=0").body, "{\"topic\":\"t\",\"removed\":0}\n");
+  const std::string left = ask(broker, "GET /v1/events/t?from=0").body;
+  EXPECT_EQ(member(left, "offset"), "1001");
+  EXPECT_THAT(left, Not(HasSubstr("gap")));
+  EXPECT_EQ(member(ask(broker, "GET /v1/topics/t").body, "events"), "1002");
+}
+
+TEST(HttpTopics, LoseNoEventToARemovalThatIsRefused) {
+  const TestBroker broker;
+  ASSERT_EQ(ask(broker, "PUT /v1/topics/t", kJson, R"({"compact":true})").status, 201U);
+  ASSERT_EQ(ask(broker, "POST /v1/events/t?key=k", kJson, "1").status, 201U);
+  for (const std::string wrong : {"t", "t?key=", "t?offset=0&key=k", "t?offset=-1", "*?offset=0", "t?key=k&partition=0",
+                                  "t?offset=0&after=e1.0.1", "t?key=k&after=1", "t?key=k&after=eother.0.1"}) {
+    EXPECT_EQ(ask(broker, "DELETE /v1/events/" + wrong).status, 400U) << wrong;
+  }
+  for (const std::string missing : {"u?key=k", "t?offset=1", "t?offset=0&partition=1"}) {
+    EXPECT_EQ(ask(broker, "DELETE /v1/events/" + missing).status, 404U) << missing;
+  }
+  for (const std::string latest : {"offset=0", "key=k", "key=k&dry_run=true"}) {
+    const Reply refused = ask(broker, "DELETE /v1/events/t?" + latest);
+    EXPECT_EQ(refused.status, 409U) << latest;
+    EXPECT_EQ(member(refused.body, "reason"), "latest-of-key") << latest;
+  }
+  EXPECT_EQ(ask(broker, "GET /v1/keys/t?key=k").status, 200U);
+}
+
 TEST(HttpTopics, AreListedPageByPage) {
   const TestBroker broker;
   create_topics(broker, "a/", 5);

@@ -20,7 +20,10 @@ const check = (holds, text) => {
 
 // Operations that need what others have made, and those that take something away. All others run in between.
 const FIRST = ["publish", "id_claim", "topic_put", "topic_change", "group_put", "batch", "group_commit"];
-const LAST = ["group_claim", "group_remove", "topic_remove", "transfer", "verify", "drain", "drain_end", "token_put"];
+const LAST = [
+  "group_claim", "events_remove", "group_remove", "topic_remove", "transfer", "verify", "drain", "drain_end",
+  "token_put",
+];
 const WITH_TOKEN = ["tokens", "head_tokens", "session_begin", "session_end", "token_remove"];
 // Nearly every operation takes these, so they go with every request.
 const COMMON = ["Weir-Request-Id", "Prefer"];
@@ -35,6 +38,7 @@ const COMPANIONS = {
   group_claim: { order: ["topic"], lanes: ["topic", "order"] },
   publish: { ...EXPECT, ...MARKS },
   key_delete: EXPECT,
+  events_remove: { partition: ["offset"], after: ["key"], dry_run: ["key"], timeout: ["key"] },
 };
 // A batch takes `next` only with a commit.
 const COMMIT = { group: "billing", cursor: "e22qpnbaw.1" };
@@ -68,6 +72,7 @@ const REFUSED = {
   "topic_remove dry_run": 404,
   "group_remove timeout": 404,
   "revocation_lift timeout": 404,
+  events_remove: 400,
   connection_close: 404,
   group_renew: 409,
   group_nack: 409,

@@ -131,6 +131,21 @@ TEST(TopicEntry, ComesBackAsItWasMade) {
   }
 }
 
+TEST(TopicEntry, NamesRemovedEventsInOrderAndOnlyForTheirAction) {
+  TopicEntry entry{7, {{.topic = "t", .action = TopicAction::remove_events, .settings = {}}}};
+  TopicChange& change = entry.changes.front();
+  EXPECT_EQ(change.level(), Level::removed_events);
+  EXPECT_FALSE(decode_topic(encode(entry))) << "none";
+  change.removal = {
+      .events = {{Position{3}, Offset{2}, 0}, {Position{9}, Offset{0}, 999}}, .checks_keys = true, .timer_due_ms = 5};
+  EXPECT_EQ(decode_topic(encode(entry)).value(), entry);
+  change.action = TopicAction::remove;
+  EXPECT_FALSE(decode_topic(encode(entry)));
+  change.action = TopicAction::remove_events;
+  change.removal.events.back().position = Position{3};
+  EXPECT_FALSE(decode_topic(encode(entry))) << "one event twice";
+}
+
 TEST(TopicEntry, CarriesTheSettingForCopiedIdsAndSoDoesItsOutcome) {
   for (const std::optional<bool> keeps : {std::optional<bool>(), std::optional(false), std::optional(true)}) {
     const TopicSettings settings{.age_ms = {}, .bytes = {}, .count = {}, .dedup_ms = {}, .keeps_copied_ids = keeps};

@@ -48,6 +48,7 @@ GET    /v1/events/orders/there?limit=1         401     401    401      403      
 HEAD   /v1/events/orders/there                 401     401    401      403        200     403     200    403
 GET    /v1/events?topic=orders/there&limit=1   401     401    401      403        200     403     200    403
 HEAD   /v1/events?topic=orders/there           401     401    401      403        200     403     200    403
+DELETE /v1/events/orders/there?key=none        401     401    401      403        403     403     200    403
 DELETE /v1/keys/orders/there?key=k             401     401    401      403        403     403     201    403
 GET    /v1/keys/orders/there                   401     401    401      403        200     403     200    403
 GET    /v1/standby/orders/there                401     401    401      403        200     403     200    403

@@ -19,6 +19,7 @@ from websocket_client import WebSocket
 ADMINISTRATIVE = [
     ("PUT /v1/topics/a/b", "{}", 201),
     ("PATCH /v1/topics/a/b", '{"dedup":"1h"}', 200),
+    ("DELETE /v1/events/a/b", None, 400),
     ("PUT /v1/groups/g", '{"pattern":"a/b"}', 201),
     ("POST /v1/groups/g/replay", None, 409),
     ("POST /v1/groups/g/waiting", "{}", 400),
@@ -96,6 +97,11 @@ class AuditTrail(unittest.TestCase):
             self.broker.client.publish(topic, "x")
         self.broker.client.request("DELETE", "/v1/topics?match=a/*")
         self.lines(outcome="removed 2 topics from a/1 to a/2")
+
+    def test_a_removal_of_events_is_logged_without_their_key(self):
+        self.broker.client.request("POST", "/v1/events/chat?key=erika", "1")
+        self.broker.client.request("DELETE", "/v1/events/chat?%6Bey=erika&timeout=50s")
+        self.lines(request="DELETE /v1/events/chat?timeout=50s", outcome="removed 1 events")
 
     def test_denials_are_logged_in_all_protocols_without_the_query_and_at_a_bounded_rate(self):
         reader = self.cluster.create_token("reader", "sub:a")

@@ -78,6 +78,15 @@ std::vector<TableUse> uses_of_topics() {
                      .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash(row)});
            },
        .prepare = [](PackedNode& on) { on.publish({.events = {{.closes = true}}}); }},
+      {.tables = {"removed_events"},
+       .add =
+           [](PackedNode& on, const std::string& /*row*/) {
+             publish_one(on, {.topic = "t"});
+             const Position last = on.state().last_position();
+             wire::TopicChange change{.topic = "t", .action = wire::TopicAction::remove_events, .settings = {}};
+             change.removal.events = {{last, Offset{last.value - 1}}};
+             accepted(on, change);
+           }},
       {.tables = {"schedule"},
        .add = [](PackedNode& on,
                  const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); },
