@@ -178,7 +178,7 @@ void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32
 
 void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
   if (auto refused = refuse_below(wire::Level::removed_events)) { return done(std::unexpected(*std::move(refused))); }
-  parts_->removals.plan(std::move(query), timeout_ms, std::move(done));
+  parts_->chores.removals.plan(std::move(query), timeout_ms, std::move(done));
   settle_all();
 }
 

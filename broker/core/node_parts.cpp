@@ -35,7 +35,6 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       packing(for_packs(disk, network, clock)),
       fetching(*this, disk, clock),
       reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
-      removals(state, members, reads, turns, clock),
       writes(self, state, replica, levels, changes, roster, fetching.log, fetching.packs, packing.backlog(), log_time,
              network, disk, clock, life,
              {.dispatch = [this](WriteJob job) { dispatcher.take(std::move(job)); },
@@ -142,7 +141,8 @@ Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clo
              .life = parts.life,
              .expiry = expiry,
              .network = network,
-             .clock = clock}) {}
+             .clock = clock}),
+      removals(parts.state, parts.members, parts.reads, parts.turns, clock) {}
 
 OwnWrite Node::Parts::own_write(Node& node) {
   return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

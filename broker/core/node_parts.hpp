@@ -86,6 +86,7 @@ struct Node::Parts {
     TransactionWriter transactions;
     KeyExpiry expiry;
     HeldKeys holds;
+    RemovalSearch removals;
   };
 
   // --- used by all others
@@ -116,7 +117,6 @@ struct Node::Parts {
   // --- clients
   Fetching fetching;
   Reads reads;
-  RemovalSearch removals;
   Writes writes;
   Dispatcher dispatcher;
   Chores chores;

@@ -11,7 +11,7 @@
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/read/cursor.hpp"
-#include "broker/service/write/event_removal.hpp"
+#include "broker/service/session/event_removal.hpp"
 
 namespace weir::broker::http {
 

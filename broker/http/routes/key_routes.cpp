@@ -11,7 +11,7 @@
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/read/subscription.hpp"
-#include "broker/service/write/event_removal.hpp"
+#include "broker/service/session/event_removal.hpp"
 
 namespace weir::broker::http {
 

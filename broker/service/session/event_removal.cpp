@@ -1,4 +1,4 @@
-#include "broker/service/write/event_removal.hpp"
+#include "broker/service/session/event_removal.hpp"
 
 #include <utility>
 #include <variant>
