@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Does what docs/guides/backup.md and members.md say, word for word, about backups every night, the restore drill, a
-lost disk, a snapshot, a lost majority and two clusters. `systemctl` stops and starts the brokers of this test."""
+"""Does what docs/guides/backup.md, members.md and disks.md say, word for word, about backups every night, the restore
+drill, a lost disk, a snapshot, a lost majority, two clusters and erasure. `systemctl` stops and starts the brokers."""
 
 import os
 import re
@@ -98,6 +98,22 @@ class Procedures(unittest.TestCase):
         self.type_on(lost, block)
         self.agree()
         self.assertEqual(len(lost.client.events(TOPIC)), 20)
+
+    def test_a_person_is_forgotten(self):
+        remove, purge = blocks("guides/disks.md", "Forget a person")
+        self.cluster.wait_for_level()
+        leader = self.cluster.wait_for_leader()
+        self.run_here("weir topic create profiles --compact", leader)
+        for topic, key in (("customers/erika", "a"), ("orders", "erika"), ("orders", "max"), ("profiles", "erika")):
+            self.run_here(f"weir pub {topic} private --key {key}", leader)
+        self.type_on(leader, remove)
+        wait_until(lambda: "n1 n2 n3 erased" in self.type_on(leader, purge, check=False), 60, "all have erased")
+        left = [
+            event for event in leader.client.get("/v1/events/**?consistency=linear").lines() if event["topic"] != TOPIC
+        ]
+        self.assertEqual(
+            [(event["key"], event.get("tombstone")) for event in left], [("max", None), ("erika", True)], left
+        )
 
     def test_readers_of_a_single_node_notice_that_it_went_back_to_a_snapshot(self):
         (block,) = blocks("guides/members.md", "A single node returns to a snapshot")
