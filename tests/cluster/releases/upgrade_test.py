@@ -13,11 +13,14 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
+from any_broker import AnyBroker
 from broker_client import BrokerClient, Unreachable
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from packing import PACK_SOON, wait_until_packed
 from releases import highest_level, needs_release, released
 from upgrading import level_of, level_of_the_release, replace
+from websocket_client import WebSocket
 from workload import Publisher, Subscriber, check_stored_once, publish_numbered
 
 TOPIC = "orders/new"
@@ -187,6 +190,73 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(level_of(cluster), level)
 
             self.under_writes(cluster, steps)
+
+    def check_level_8_is_refused(self, broker, ask):
+        older = (503, "urn:weir:problem:older-members")
+        for query in ("offset=1", "key=ann", "key=ann&dry_run=true"):
+            refused = broker.client.request("DELETE", f"/v1/events/people?{query}")
+            self.assertEqual((refused.status, refused.json()["type"]), older, query)
+        with WebSocket(broker.http_port, timeout=20 * TIME_FACTOR) as socket:
+            held = {"topic": "online", "key": "ann", "ttl": "10s", "hold": True, "data": {}}
+            socket.send_json({"op": "pub", "rid": 1, **held})
+            refused = socket.next_op("error", "ack")
+            self.assertIn(older[1], json.dumps(refused))
+        self.assertEqual(ask("GET", "/v1/topics/online").status, 404)
+
+    def test_level_7_refuses_removals_and_holds_and_writes_only_what_its_release_reads(self):
+        if highest_level(released()) != 7:
+            skips.skip("the release is not that of level 7")
+        with Cluster(3, start=False) as cluster:
+            for broker in cluster:
+                broker.extra = ["--segment-bytes", "256KiB", "--digest-every-entries", "4", "--hold-level", "7"]
+            cluster.start_all()
+            level_of_the_release(cluster)
+            brokers = AnyBroker(broker.http_port for broker in cluster)
+            self.addCleanup(brokers.close)
+
+            def ask(method, path, body=None):
+                return brokers.ask(path, body and json.dumps(body), method=method)
+
+            def use(part):
+                """All of this is stored or decided otherwise at level 8."""
+                events = [{"topic": "people", "id": f"{part}{n}", "key": "ann", "data": n} for n in range(4)]
+                for request in (
+                    ("PUT", "/v1/topics/people", {"retention": {"count": 3}, "dedup": "1h"}),
+                    ("POST", "/v1/batch", {"publish": events}),
+                    ("PATCH", "/v1/topics/people", {"dedup": "forever"}),
+                    ("POST", "/v1/batch", {"publish": [{"topic": "later", "id": part, "data": 0, "delay": "1d"}]}),
+                    ("POST", f"/v1/events/ended-{part}?id=last&key=ann&last=1", "end"),
+                    ("DELETE", f"/v1/keys/ended-{part}?key=ann"),
+                ):
+                    self.assertLess(ask(*request).status, 300, request)
+                path = "/v1/events/people?consistency=linear"
+                wait_until(lambda: len(ask("GET", path).lines()) == 4, 30, "the whole last entry is retained, alone")
+
+            def check_all_agree():
+                def agreeing():
+                    verified = ask("POST", "/v1/cluster/verify?timeout=5s").json()
+                    self.assertEqual(verified.get("differ", []), [])
+                    return len(verified.get("agree", [])) == 3
+
+                wait_until(agreeing, 60, "all members agree")
+
+            use("packed")
+            wait_until(lambda: len(ask("POST", "/v1/cluster/purge?timeout=9s").json()["erased"]) == 3, 60, "a purge")
+            use("logged")
+            self.check_level_8_is_refused(cluster.wait_for_leader(), ask)
+            before = ask("GET", "/v1/events/**?consistency=linear").lines()
+            self.assertEqual(len(before), 6)
+            for broker in cluster:
+                self.assertEqual(broker.terminate(), 0)
+                broker.weir, broker.extra = released(), broker.extra[:4]
+                broker.start()
+                cluster.wait_for_leader()
+                check_all_agree()
+            self.assertEqual(level_of(cluster), 7)
+            after = ask("GET", "/v1/events/**?consistency=linear").lines()
+            self.assertEqual(after, before)
+            use("rolled-back")
+            cluster.check_nobody_fell_over()
 
     def test_the_release_takes_a_snapshot_whose_old_checkpoints_have_no_state(self):
         with Cluster(3, start=False) as cluster:
