@@ -48,6 +48,7 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::topic_changes, "topic_changes", 75},
     FeatureRow{Feature::delays, "delays", 65},
     FeatureRow{Feature::tokens, "tokens", 50},
+    FeatureRow{Feature::removals, "removals", 65},
     FeatureRow{Feature::chosen_partitions, "chosen_partitions", 50, FeatureKind::other, Feature::kafka},
     FeatureRow{Feature::quiet_days, "quiet_days", 25, FeatureKind::other, Feature::kafka},
     FeatureRow{Feature::transactions, "transactions", 50, FeatureKind::other, Feature::kafka},

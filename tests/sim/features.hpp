@@ -42,6 +42,7 @@ enum class Feature : std::uint8_t {
   topic_changes,
   delays,
   tokens,
+  removals,  ///< of single events, by offset and by key
   chosen_partitions,
   quiet_days,  ///< Kafka's producers are forgotten
   transactions,

@@ -132,6 +132,16 @@ struct Coverage {
   std::uint64_t recounts = 0;
   std::uint64_t erased_events = 0;  ///< of closed topics
   std::uint64_t erased_keys = 0;    ///< that a saved state was searched for
+  std::uint64_t inner_floors = 0;
+  std::uint64_t withdrawn_events = 0;
+  std::uint64_t withdrawn_replaced = 0;
+  std::uint64_t packed_withdrawals = 0;
+  std::uint64_t withdrawn_from_packs = 0;
+  std::uint64_t withdrawn_duplicates = 0;
+  std::uint64_t overtaken_withdrawals = 0;
+  std::uint64_t withdrawn_keys = 0;
+  std::uint64_t latest_of_key = 0;
+  std::uint64_t restored_values = 0;
   std::uint64_t stored_packs = 0;
   std::uint64_t evictions = 0;
   std::uint64_t fetches = 0;

@@ -110,7 +110,7 @@ std::vector<std::string> Script::read(SimNode& at, Position& cursor) {
   while (!up_to_date) {
     auto batch = std::make_shared<std::optional<broker::ReadBatch>>();
     at.later(0, [&at, everything, state, batch, this] {
-      at.node().read(everything, *state, {.events_max = 3}, [this, &at, everything, state, batch](auto result) {
+      at.read(everything, *state, {.events_max = 3}, [this, &at, everything, state, batch](auto result) {
         world.checkers->readers.read("script", everything, *state, *result, at.node().status().applied_index);
         *batch = std::move(result).value();
       });

@@ -280,6 +280,16 @@ void SimNode::resume() {
   for (auto& task : std::exchange(backlog_, {})) { run(std::move(task)); }
 }
 
+void SimNode::read(const broker::Selector& selector, const broker::ReadState& from, broker::ReadLimits limits,
+                   BatchDone done) {
+  node_->read(selector, from, limits,
+              [this, asked_at = node_->state().applied_index(),
+               done = std::move(done)](std::expected<broker::ReadBatch, broker::ReadError> batch) mutable {
+                if (batch) { world_.checkers->readers.returned(*batch, asked_at); }
+                done(std::move(batch));
+              });
+}
+
 void SimNode::later(std::uint64_t delay_us, Timeline::Task task) {
   world_.timeline.after(delay_us, [this, boot = boot_, task = std::move(task)]() mutable {
     if (boot != boot_ || !running()) { return; }

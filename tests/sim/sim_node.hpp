@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <expected>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -88,6 +90,9 @@ class SimNode {
   [[nodiscard]] RaftStatus raft_status() const;
   /// Requires running(). Call it through later(), so that the checkers see what it did.
   [[nodiscard]] broker::Node& node() { return *node_; }
+  /// Node::read, with the check that holds for every kind of read.
+  using BatchDone = std::move_only_function<void(std::expected<broker::ReadBatch, broker::ReadError>)>;
+  void read(const broker::Selector& selector, const broker::ReadState& from, broker::ReadLimits limits, BatchDone done);
   /// Runs a task on the node's core strand after `delay_us`, unless the process has ended by then.
   void later(std::uint64_t delay_us, Timeline::Task task);
 

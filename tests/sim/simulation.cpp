@@ -65,8 +65,9 @@ constexpr std::size_t kWorkers = 3;
   const auto page = node.node().usage({.pattern = kKeysPattern});
   if (!page) { return page.error().kind == wire::RefusalKind::no_topic ? "" : "has not counted its topics"; }
   const std::uint64_t used = page->rows.empty() ? 0 : page->rows.front().usage.bytes;
-  const std::uint64_t kept = model.usage("k/");
-  return used == kept ? "" : "counts " + std::to_string(used) + " bytes for a quota, and keeps " + std::to_string(kept);
+  const auto [kept, stored] = model.usage("k/");
+  if (used >= kept && used <= stored) { return {}; }
+  return "counts " + std::to_string(used) + " bytes for a quota, and keeps " + std::to_string(kept);
 }
 
 }  // namespace
@@ -99,6 +100,10 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::transactions)) { transactions_.emplace(world_, dice_.split()); }
   if (has(Feature::disk_images)) { disk_images_.emplace(world_, dice_.split()); }
   draw_slips();
+  if (has(Feature::removals)) {
+    remover_.emplace(world_, dice_.split());
+    state_reader_.emplace(world_, dice_.split());
+  }
 }
 
 std::string Simulation::setup() const {
@@ -178,6 +183,8 @@ Result Simulation::run() {
   if (transactions_) { transactions_->start(); }
   if (ending_writer_) { ending_writer_->start(); }
   if (ending_seeker_) { ending_seeker_->start(); }
+  if (remover_) { remover_->start(); }
+  if (state_reader_) { state_reader_->start(); }
   look_ups_.start();
   operator_.start();
   seeker_.start();
@@ -397,6 +404,11 @@ std::string Simulation::work_left() const {
   if (before < model.events().size() && model.events()[before].time_ms + world_.packs.after_ms < model.time_ms()) {
     return "position " + std::to_string(before + 1) + " is old and not packed";
   }
+  for (const auto& [position, withdrawn_ms] : model.awaiting_erasure()) {
+    if (withdrawn_ms + world_.packs.erase_within_ms < model.time_ms()) {
+      return "position " + std::to_string(position) + " was removed long ago, and is still stored";
+    }
+  }
   for (const auto& node : world_.nodes) {
     if (!is_member(*node) || !node->running()) { continue; }
     std::string left = world_.checkers->packs.work_left(*node);
@@ -491,9 +503,15 @@ void Simulation::purge() {
       verdict.fail("a purge does not end after the healing");
     }
   }
-  purged_to_ = purged ? std::max({purged->index, cancelled_gone_at(begun_at), staged_gone_at()}) : raft::Index{};
+  if (!purged) { return; }
+  purged_to_ =
+      std::max({world_.checkers->removals.purged(purged->index), cancelled_gone_at(begun_at), staged_gone_at()});
   for (const auto& node : world_.nodes) {
-    if (purged && is_member(*node)) { world_.checkers->packs.erased(node->name(), node->image(), purged_to_); }
+    if (!is_member(*node)) { continue; }
+    world_.checkers->packs.erased(node->name(), node->image(), purged_to_);
+    if (node->running() && !node->node().state().tables().removed_events.empty()) {
+      verdict.fail("after a purge, " + node->name() + " still counts removed events against their limit");
+    }
   }
   ++world_.history.coverage.purges;
 }
@@ -536,7 +554,7 @@ void Simulation::read_on(SimNode& node, broker::ReadState from) {
   const auto everything = selector_of({"**"});
   // A dead letter may still be stored meanwhile.
   const std::uint64_t stored = world_.checkers->model.position_before(node.node().status().applied_index.next());
-  node.node().read(everything, from, limits, [this, &node, everything, from, stored](auto batch) {
+  node.read(everything, from, limits, [this, &node, everything, from, stored](auto batch) {
     if (!batch) {
       world_.checkers->verdict.fail(node.name() + " cannot be read after the healing");
       return;

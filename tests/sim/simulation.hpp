@@ -21,9 +21,11 @@
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/other_cluster.hpp"
 #include "tests/sim/workload/publisher.hpp"
+#include "tests/sim/workload/remover.hpp"
 #include "tests/sim/workload/request_maker.hpp"
 #include "tests/sim/workload/scheduler.hpp"
 #include "tests/sim/workload/seeker.hpp"
+#include "tests/sim/workload/state_reader.hpp"
 #include "tests/sim/workload/subscriber.hpp"
 #include "tests/sim/workload/topic_admin.hpp"
 #include "tests/sim/workload/transaction_clients.hpp"
@@ -126,6 +128,8 @@ class Simulation {
   std::optional<DiskImages> disk_images_;
   std::optional<OtherCluster> other_cluster_;
   std::optional<OddMember> odd_member_;
+  std::optional<Remover> remover_;
+  std::optional<StateReader> state_reader_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

@@ -13,6 +13,7 @@
 #include "tests/sim/checkers/pack_checker.hpp"
 #include "tests/sim/checkers/raft_checker.hpp"
 #include "tests/sim/checkers/read_checker.hpp"
+#include "tests/sim/checkers/removal_checker.hpp"
 #include "tests/sim/checkers/verdict.hpp"
 #include "tests/sim/sim_node.hpp"
 #include "tests/sim/world.hpp"
@@ -39,6 +40,7 @@ class Checkers {
         clients(world, verdict, model, raft),
         readers(verdict, model),
         live(verdict, model),
+        removals(verdict, model, world.history.coverage),
         packs(verdict, model, world.history.coverage),
         evictions(world, verdict, model),
         bucket(world, verdict, model, raft, packs) {}
@@ -93,6 +95,7 @@ class Checkers {
   ClientChecker clients;
   ReadChecker readers;
   LiveChecker live;
+  RemovalChecker removals;
   PackChecker packs;
   EvictionChecker evictions;
   BucketChecker bucket;

@@ -140,7 +140,8 @@ void ClientChecker::check_event(const Attempt& attempt, const RequestEvent& even
     }
   } else {
     ++world_.history.coverage.duplicates;
-    world_.history.coverage.outlived += stored.is_gone(attempt.begun_at) ? 1 : 0;
+    world_.history.coverage.outlived += stored.is_trimmed(attempt.begun_at) ? 1 : 0;
+    world_.history.coverage.withdrawn_duplicates += stored.is_withdrawn && stored.is_omitted(attempt.begun_at) ? 1 : 0;
     if (event.id.empty() && request.key.empty()) { fail(request, what + " is a duplicate without an id"); }
   }
   acked_position_ = std::max(acked_position_, stored.position);

@@ -35,6 +35,8 @@ void GroupModel::apply(const wire::GroupChange& change, Log log) {
     renew(change, log);
   } else if (change.action == wire::GroupAction::nack) {
     give_back(change, log);
+  } else if (change.action == wire::GroupAction::retry) {
+    retry(change, log);
   }
   check_cursor(log);
 }
@@ -177,6 +179,7 @@ void GroupModel::hand_out(std::uint64_t number, const wire::GroupPart& part, Log
       return fail(event.position, wrong);
     }
     place->second.lease = number;
+    place->second.is_retried = false;
     lease.events.push_back(event.position);
   }
 }
@@ -187,7 +190,9 @@ std::string GroupModel::deliver(Place& place, const Lease& lease, std::uint64_t 
   if (is_dead != lease.is_for_dead) { return is_dead ? "which is dead" : "which is not dead"; }
   if (is_dead) { return {}; }
   const Lease* const before = place.lease == 0 ? nullptr : &leases_.at(place.lease);
-  if (before != nullptr && time_ms < before->not_before_ms) { return "which was given back for later"; }
+  if (before != nullptr && time_ms < before->not_before_ms && !place.is_retried) {
+    return "which was given back for later";
+  }
   place.deliveries += before != nullptr && !before->is_released && level_ >= wire::Level::deliveries ? 1 : 0;
   if (place.deliveries == lease.deliveries) { return {}; }
   return "and counts " + std::to_string(lease.deliveries) + " deliveries, not " + std::to_string(place.deliveries);
@@ -229,6 +234,19 @@ void GroupModel::give_back(const wire::GroupChange& asked, Log log) {
   if (lease.is_released || lease.events.empty()) { return; }
   Lane& lane = lanes_[lease.parts.front().lane];
   if (const auto place = lane.find(lease.events.front()); place != lane.end()) { --place->second.deliveries; }
+}
+
+/// No operator asks for one here. A leader does, so that a withdrawn event blocks no lane.
+void GroupModel::retry(const wire::GroupChange& asked, Log log) {
+  const wire::GroupPart& part = asked.parts.front();
+  if (!log.events[part.to.value - 1].removed_by) {
+    return verdict_.fail("the delay of position " + std::to_string(part.to.value) + " ends early");
+  }
+  if (std::holds_alternative<wire::Refused>(table_.resolve(asked, now(log)))) { return; }
+  Lane& lane = lanes_.at(part.lane);
+  for (auto each = lane.upper_bound(part.from.value); each != lane.upper_bound(part.to.value); ++each) {
+    each->second.is_retried = true;
+  }
 }
 
 }  // namespace weir::sim

@@ -72,6 +72,7 @@ class GroupModel {
   struct Place {
     std::uint64_t lease = 0;       ///< the lease that had it last; 0 = none
     std::uint32_t deliveries = 0;  ///< how often it was handed out alone
+    bool is_retried = false;       ///< the delay of its nack has ended early
   };
   /// Unfinished events by position. Those that retention has removed leave it when they are met.
   using Lane = std::map<std::uint64_t, Place>;
@@ -108,6 +109,7 @@ class GroupModel {
   bool commit(std::uint64_t number, std::uint64_t to, Log log);
   void renew(const wire::GroupChange& asked, Log log);
   void give_back(const wire::GroupChange& asked, Log log);
+  void retry(const wire::GroupChange& asked, Log log);
   [[nodiscard]] bool is_held(std::uint64_t number, std::uint64_t time_ms) const;
   /// No retained event up to the group's cursor is unfinished.
   void check_cursor(Log log);

@@ -54,6 +54,7 @@ void Model::apply_content(const raft::Entry& entry) {
     if (const auto level = wire::decode_level(entry.data)) {
       pass(level->time_ms);
       level_ = std::max(level_, level->level);
+      if (level_ >= wire::Level::exact_floors && !exact_from_) { exact_from_ = applied_index_; }
       groups_.raise(level_);
       ids_.raise(level_);
       transactions_.raise(level_);
@@ -134,17 +135,24 @@ std::uint64_t Model::first_offset(const std::string& topic) const {
 
 std::uint64_t Model::bytes(const std::string& topic) const {
   const auto known = topics_.find(topic);
-  return known == topics_.end() ? 0 : known->second.sums.back() - known->second.sums[known->second.first_offset];
+  return known == topics_.end() ? 0 : known->second.bytes;
 }
 
-std::uint64_t Model::usage(std::string_view prefix) const {
-  std::uint64_t bytes = 0;
+Model::Usage Model::usage(std::string_view prefix) const {
+  Usage usage;
   for (auto each = topics_.lower_bound(prefix); each != topics_.end() && each->first.starts_with(prefix); ++each) {
+    if (settings_of(each->first).back().compact != true) {
+      usage.least += each->second.bytes;
+      usage.most += each->second.bytes;
+      continue;
+    }
     for (const std::uint64_t position : each->second.positions) {
-      bytes += events_[position - 1].removed_by ? 0 : events_[position - 1].body.size();
+      const ModelEvent& event = events_[position - 1];
+      usage.least += event.removed_by ? 0 : event.body.size();
+      usage.most += event.omitted_by ? 0 : event.body.size();
     }
   }
-  return bytes;
+  return usage;
 }
 
 std::size_t Model::topic_count() const {

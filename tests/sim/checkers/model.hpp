@@ -94,10 +94,15 @@ class Model {
   [[nodiscard]] std::uint64_t next_offset(const std::string& topic) const;
   /// Returns the first retained offset.
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
-  /// Of the bodies that are retained.
+  /// Of the bodies from its floor on. Holes count too.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
-  /// The same without those that compaction has removed, of all topics whose names begin so.
-  [[nodiscard]] std::uint64_t usage(std::string_view prefix) const;
+  /// The same without the holes of compacted topics, of all topics whose names begin so. A withdrawn event may count
+  /// for as long as it is stored.
+  struct Usage {
+    std::uint64_t least = 0;
+    std::uint64_t most = 0;
+  };
+  [[nodiscard]] Usage usage(std::string_view prefix) const;
   [[nodiscard]] bool is_closed(std::string_view topic) const;
   /// Without those that were removed, later partitions, and the broker's own.
   [[nodiscard]] std::size_t topic_count() const;
@@ -114,6 +119,13 @@ class Model {
   [[nodiscard]] std::vector<BatchAnswer> answers_after(const std::string& key, raft::Index index) const;
   /// The names of all tokens.
   [[nodiscard]] const std::set<std::string>& tokens() const { return tokens_; }
+
+  // --- removals of single events
+  /// Whether it is compacted, or has ever been.
+  [[nodiscard]] bool was_compacted(std::string_view topic) const;
+  [[nodiscard]] bool has_exact_floors(raft::Index as_of) const { return exact_from_ && *exact_from_ <= as_of; }
+  /// The log time of each withdrawal whose event is still stored, by position.
+  [[nodiscard]] const std::map<std::uint64_t, std::uint64_t>& awaiting_erasure() const { return awaiting_erasure_; }
 
   // --- Kafka
   /// 0 if there is no such topic.
@@ -183,6 +195,8 @@ class Model {
     std::vector<std::uint64_t> sums{0};    ///< by offset: the bytes of all earlier bodies
     std::uint64_t first_offset = 0;
     std::uint64_t deleted_before = 0;
+    std::uint64_t bytes = 0;   ///< as members count them
+    bool has_omitted = false;  ///< a merge has left holes, whose sizes no member knows any more
     std::uint32_t partitions = 1;
     bool is_removed = false;
     /// Its settings since the start, latest last. A leader may have worked out a floor by any of them.
@@ -281,8 +295,10 @@ class Model {
   // --- retention and packs (model_retention.cpp)
   void apply(const wire::RetainEntry& entry);
   void check_floor(const Topic& topic, const wire::Floor& floor);
-  /// Whether one of the limits removes the event, with all others of its topic in the same entry.
-  [[nodiscard]] bool is_beyond(const Topic& topic, std::uint64_t offset, const wire::TopicSettings& settings) const;
+  void check_floor_bytes(const Topic& topic, const wire::Floor& floor);
+  /// Whether one of the limits removes the event. `bytes`: what the topic has from the event's entry on.
+  [[nodiscard]] bool is_beyond(const Topic& topic, const ModelEvent& event, std::uint64_t bytes,
+                               const wire::TopicSettings& settings) const;
   [[nodiscard]] const std::vector<wire::TopicSettings>& settings_of(std::string_view partition) const {
     return topics_.find(topic_in(partition))->second.settings;
   }
@@ -301,6 +317,12 @@ class Model {
 
   // --- compaction (model_compaction.cpp)
   void compact(const wire::PackEntry& entry);
+
+  // --- removals of single events (model_removal.cpp)
+  void withdraw(const wire::TopicChange& change);
+  [[nodiscard]] bool is_latest_of_key(const ModelEvent& event) const;
+  /// Packs leave the event out from now on.
+  void omit(ModelEvent& event);
 
   Verdict& verdict_;
   GroupModel& groups_;
@@ -321,6 +343,7 @@ class Model {
   std::map<std::uint64_t, KnownId*> key_ids_;  ///< of the events of batches with keys, by position
   std::set<std::string> with_outlived_ids_;    ///< topics
   Keys keys_;
+  std::map<std::uint64_t, std::uint64_t> awaiting_erasure_;
   IdModel ids_;
   std::map<std::string, Topic, std::less<>> topics_;
   std::set<std::string> bodies_;                       ///< clients never use a body twice, except to repeat an event
@@ -338,6 +361,7 @@ class Model {
   std::map<std::uint64_t, Pack> ordered_;
   std::vector<Copy> copies_;
   raft::Index packed_to_;
+  std::optional<raft::Index> exact_from_;
   raft::Index erasure_at_;  ///< the latest ERASE entry
   raft::Index erasure_to_;
   raft::Index first_index_{1};

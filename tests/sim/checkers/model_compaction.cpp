@@ -15,7 +15,9 @@ class KeyHistory {
       : events_(events), positions_(positions) {}
 
   [[nodiscard]] bool is_replaced(const ModelEvent& event) const {
-    return any([&](const ModelEvent& other) { return other.position > event.position && is_beside(other, event); });
+    return any([&](const ModelEvent& other) {
+      return other.position > event.position && is_beside(other, event) && !other.is_undone;
+    });
   }
 
   /// `is_listed`: the entry tells readers that they have missed this tombstone.
@@ -41,11 +43,12 @@ class KeyHistory {
     return one.topic == other.topic && one.has_empty_key == other.has_empty_key;
   }
 
-  /// Whether one of weir's own tombstones is there behind the value, other than `except`.
+  /// Whether one of weir's own tombstones is there behind the value, other than `except`. A survey may have seen one
+  /// that was withdrawn since.
   [[nodiscard]] bool is_deleted_by_another(const ModelEvent& value, const ModelEvent& except) const {
     return any([&](const ModelEvent& other) {
       return other.position > value.position && other.position != except.position && other.is_tombstone &&
-             !other.is_record && !other.removed_by;
+             !other.is_record && (!other.removed_by || (other.is_withdrawn && !other.is_undone));
     });
   }
 
@@ -64,16 +67,21 @@ void Model::compact(const wire::PackEntry& entry) {
   if (compaction.events.empty()) { return; }
   for (std::uint64_t before = position_before(entry.first); before < position_before(entry.last.next()); ++before) {
     ModelEvent& event = events_[before];
-    if (event.removed_by || !compaction.events.contains(Position{event.position})) { continue; }
-    const auto is_compact = [](const wire::TopicSettings& settings) { return settings.compact == true; };
+    if (event.omitted_by || !compaction.events.contains(Position{event.position})) { continue; }
+    omit(event);
     const bool is_listed = std::ranges::any_of(compaction.tombstones, [&event](const wire::LostTombstone& lost) {
       return lost.topic == event.topic && lost.position.value >= event.position;
     });
+    if (event.is_withdrawn) {
+      ++coverage_.withdrawn_from_packs;
+      event.is_compacted = is_listed && event.is_tombstone;
+      continue;
+    }
     const KeyHistory key(events_, keys_[{std::string(topic_in(event.topic)), event.key}]);
     const bool is_erased = topics_.at(event.topic).erased_keys.contains(wire::key_hash(event.key));
-    if (std::ranges::none_of(settings_of(event.topic), is_compact) || !(is_erased || key.may_lose(event, is_listed))) {
-      return verdict_.fail("compaction removes position " + std::to_string(event.position));
-    }
+    const bool may_go = was_compacted(event.topic) ? is_erased || key.may_lose(event, is_listed)
+                                                   : is_erased && level_ >= wire::Level::exact_floors;
+    if (!may_go) { return verdict_.fail("compaction removes position " + std::to_string(event.position)); }
     const bool is_replaced = key.is_replaced(event);
     event.removed_by = applied_index_;
     event.is_compacted = true;

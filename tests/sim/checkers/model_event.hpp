@@ -46,15 +46,24 @@ struct ModelEvent {
   raft::Index log_index;
   std::optional<raft::Index> removed_by = {};  ///< the first entry that took it from readers, in whatever way
   std::optional<raft::Index> trimmed_by = {};  ///< the entry whose floor passed it; until then it keeps its id
+  std::optional<raft::Index> omitted_by = {};  ///< packs that are ordered from this entry on leave it out
+  std::optional<raft::Index> deleted_by = {};  ///< the entry that asked for a floor behind it (DeleteRecords)
+  std::uint64_t envelope = 0;                  ///< the position of the copy that waited for its delay or its commit
   bool is_tombstone = false;
   bool is_record = false;  ///< of a Kafka client
   bool has_empty_key = false;
-  bool is_compacted = false;  ///< that is what has removed it
-  bool is_needed = true;      ///< a reader that misses it must be told
+  bool is_compacted = false;   ///< that is what has removed it
+  bool is_withdrawn = false;   ///< or a client has: DELETE /v1/events
+  bool is_undone = false;      ///< withdrawn from a topic that was never compacted, so it has replaced nothing
+  bool is_named_late = false;  ///< a removal was applied after a merge had left it out
+  bool is_needed = true;       ///< a reader that misses it must be told
 
   /// Returns whether it had been removed when this entry was applied.
   [[nodiscard]] bool is_gone(raft::Index as_of) const { return removed_by && *removed_by <= as_of; }
   [[nodiscard]] bool is_trimmed(raft::Index as_of) const { return trimmed_by && *trimmed_by <= as_of; }
+  [[nodiscard]] bool is_omitted(raft::Index as_of) const { return omitted_by && *omitted_by <= as_of; }
+  /// Whether it may be the cause of a gap. A withdrawn event alone never is.
+  [[nodiscard]] bool is_lost(raft::Index as_of) const { return is_trimmed(as_of) || (is_compacted && is_gone(as_of)); }
   [[nodiscard]] bool is_retained(raft::Index as_of) const { return log_index <= as_of && !is_gone(as_of); }
 };
 

@@ -109,7 +109,9 @@ wire::Outcome Model::truncate(const wire::KafkaOffset& before) {
   }
   Topic& topic = topics_[before.partition];
   coverage_.truncated_partitions += before.offset.value > topic.first_offset ? 1 : 0;
-  topic.deleted_before = std::max(topic.deleted_before, before.offset.value);
+  for (; topic.deleted_before < before.offset.value; ++topic.deleted_before) {
+    events_[topic.positions[topic.deleted_before] - 1].deleted_by = applied_index_;
+  }
   return wire::KafkaChanged{.number = std::max(topic.deleted_before, topic.first_offset)};
 }
 

@@ -170,6 +170,7 @@ std::uint64_t Model::store(const wire::EventView& event) {
   if (event.topic != broker::kScheduleTopic) { follow_marks(event, topic); }
   topic.positions.push_back(position);
   topic.sums.push_back(topic.sums.back() + event.body.size());
+  topic.bytes += event.body.size();
   return position;
 }
 

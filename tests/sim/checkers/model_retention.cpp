@@ -35,7 +35,9 @@ void Model::apply(const wire::RetainEntry& entry) {
     if (!verdict_.holds()) { return; }
     ++coverage_.floors_raised;
     coverage_.packed_floors += events_[topic.positions[topic.first_offset] - 1].log_index <= packed_to_ ? 1 : 0;
+    const std::uint64_t bytes_left = topic.bytes - std::min(topic.bytes, floor.bytes);
     raise_floor(topic, floor.first_offset.value);
+    if (topic.has_omitted && topic.first_offset < topic.positions.size()) { topic.bytes = bytes_left; }
   }
   end_topics(entry);
   if (entry.claims_before_ms != 0 &&
@@ -54,9 +56,14 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
   if (first > topic.positions.size()) { return verdict_.fail(what + " is beyond its events"); }
   const ModelEvent& last = events_[topic.positions[first - 1] - 1];
   if (first < topic.positions.size() && events_[topic.positions[first] - 1].log_index == last.log_index) {
-    return verdict_.fail(what + " lies within an entry");
+    if (level_ < wire::Level::exact_floors) { return verdict_.fail(what + " lies within an entry"); }
+    ++coverage_.inner_floors;
   }
-  const auto removes_it = [&](const wire::TopicSettings& settings) { return is_beyond(topic, last.offset, settings); };
+  const auto of_entry = std::ranges::upper_bound(topic.positions, position_before(last.log_index));
+  const auto from = std::max(topic.first_offset, static_cast<std::uint64_t>(of_entry - topic.positions.begin()));
+  const auto removes_it = [&](const wire::TopicSettings& settings) {
+    return is_beyond(topic, last, topic.sums.back() - topic.sums[from], settings);
+  };
   const bool one_waits = floor.topic == broker::kStagingTopic ? transactions_.waits_up_to(last.position)
                                                               : schedule_.waits_up_to(last.position);
   if (broker::has_envelopes(floor.topic)
@@ -64,51 +71,67 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
           : first > topic.deleted_before && std::ranges::none_of(settings_of(floor.topic), removes_it)) {
     return verdict_.fail(what + " removes an event that is to be kept");
   }
-  const std::uint64_t bytes = topic.sums[first] - topic.sums[topic.first_offset];
-  if (floor.removed_to != Position{} && (floor.removed_to.value != last.position || floor.bytes != bytes)) {
-    verdict_.fail(what + " says that " + std::to_string(floor.bytes) + " bytes go, up to position " +
-                  std::to_string(floor.removed_to.value) + ", and they are " + std::to_string(bytes) + " up to " +
-                  std::to_string(last.position));
+  if (floor.removed_to == Position{}) { return; }
+  if (floor.removed_to.value != last.position) {
+    return verdict_.fail(what + " ends at position " + std::to_string(floor.removed_to.value) + ", not at " +
+                         std::to_string(last.position));
+  }
+  check_floor_bytes(topic, floor);
+}
+
+/// Holes may stop counting before the floor reaches them, and a leader that has yet to build a merge subtracts them
+/// once more. They never count for more than they had: a limit of bytes would remove other events for that.
+void Model::check_floor_bytes(const Topic& topic, const wire::Floor& floor) {
+  const std::uint64_t first = floor.first_offset.value;
+  if (topic.has_omitted && first == topic.positions.size()) { return; }
+  const std::uint64_t staying = topic.sums.back() - topic.sums[first];
+  std::uint64_t going = topic.sums[first] - topic.sums[topic.first_offset];
+  for (std::uint64_t offset = first; topic.has_omitted && offset < topic.positions.size(); ++offset) {
+    const ModelEvent& event = events_[topic.positions[offset] - 1];
+    going += event.omitted_by ? event.body.size() : 0;
+  }
+  if (floor.bytes > going || topic.bytes > floor.bytes + staying) {
+    verdict_.fail("the floor of " + floor.topic + " at offset " + std::to_string(first) + " says that " +
+                  std::to_string(floor.bytes) + " of " + std::to_string(topic.bytes) + " bytes go; at most " +
+                  std::to_string(going) + " do, and at most " + std::to_string(staying) + " stay");
   }
 }
 
-bool Model::is_beyond(const Topic& topic, std::uint64_t offset, const wire::TopicSettings& settings) const {
+bool Model::is_beyond(const Topic& topic, const ModelEvent& event, std::uint64_t bytes,
+                      const wire::TopicSettings& settings) const {
   const auto in_force = [](const wire::Setting& own, std::uint64_t otherwise) {
     return own.kind == wire::Setting::Kind::unset ? otherwise : own.value;
   };
   const std::uint64_t age_ms = in_force(settings.age_ms, default_limits_.age_ms);
-  const std::uint64_t bytes = in_force(settings.bytes, default_limits_.bytes);
+  const std::uint64_t bytes_max = in_force(settings.bytes, default_limits_.bytes);
   const std::uint64_t count = in_force(settings.count, default_limits_.count);
-  const ModelEvent& event = events_[topic.positions[offset] - 1];
-  const auto offset_at = [&](raft::Index index) {
-    const auto behind = std::ranges::upper_bound(topic.positions, position_before(index));
-    return static_cast<std::size_t>(behind - topic.positions.begin());
-  };
-  return (age_ms != 0 && event.time_ms + age_ms < time_ms_) ||
-         (bytes != 0 && topic.sums.back() - topic.sums[offset_at(event.log_index)] > bytes) ||
-         (count != 0 && topic.positions.size() - offset_at(event.log_index.next()) >= count);
+  return (age_ms != 0 && event.time_ms + age_ms < time_ms_) || (bytes_max != 0 && bytes > bytes_max) ||
+         (count != 0 && topic.positions.size() - event.offset > count);
 }
 
+/// A floor need not pass holes, and the size of those right behind it is only estimated.
 std::string Model::topic_beyond_limits() const {
+  const auto is_stored = [this](std::uint64_t position) { return !events_[position - 1].omitted_by; };
   for (const auto& [name, topic] : topics_) {
-    if (topic.first_offset == topic.positions.size() || broker::is_internal(name)) { continue; }
-    const raft::Index oldest = events_[topic.positions[topic.first_offset] - 1].log_index;
-    if (topic.deleted_before == topic.positions.size() ||
-        events_[topic.positions[topic.deleted_before] - 1].log_index > oldest) {
-      return name;
-    }
+    const auto retained = std::span(topic.positions).subspan(topic.first_offset);
+    const auto first_stored = std::ranges::find_if(retained, is_stored);
+    if (first_stored == retained.end() || broker::is_internal(name)) { continue; }
+    const ModelEvent& oldest = events_[*first_stored - 1];
     // A limit of bytes spares the last entry.
-    const bool is_last_entry = oldest == events_[topic.positions.back() - 1].log_index;
-    if (!is_last_entry && is_beyond(topic, topic.first_offset, settings_of(name).back())) { return name; }
+    const bool is_last_entry = oldest.log_index == events_[retained.back() - 1].log_index;
+    const std::uint64_t bytes = is_last_entry || first_stored != retained.begin() ? 0 : topic.bytes;
+    if (oldest.deleted_by || is_beyond(topic, oldest, bytes, settings_of(name).back())) { return name; }
   }
   return {};
 }
 
 void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
+  topic.bytes = topic.sums.back() - topic.sums[std::max(topic.first_offset, first_offset)];
   for (; topic.first_offset < first_offset; ++topic.first_offset) {
     ModelEvent& event = events_[topic.positions[topic.first_offset] - 1];
     event.removed_by = event.removed_by.value_or(applied_index_);
     event.trimmed_by = applied_index_;
+    omit(event);
     const std::string name(topic_in(event.topic));
     if (KnownId* const known = event_ids_[event.position - 1]) { ids_.remove_event(name, *known); }
     if (const auto key = key_ids_.find(event.position); key != key_ids_.end()) {
@@ -118,7 +141,8 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
   }
 }
 
-/// Clients here put all settings, remove a topic or erase a key. Below Level::packs, none makes a window longer.
+/// Clients here put all settings, remove a topic or events, or erase a key. Below Level::packs, none makes a window
+/// longer.
 void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
@@ -126,6 +150,8 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (change.topic.starts_with(kEndingPrefix)) { default_expire_ms_ = change.settings.expire_ms.value_or(0); }
     } else if (change.action == wire::TopicAction::erase_key) {
       if (is_closed(change.topic)) { topics_.at(change.topic).erased_keys.insert(change.key); }
+    } else if (change.action == wire::TopicAction::remove_events) {
+      withdraw(change);
     } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
       // Only an event brings an expired topic back with its own `expire`. A PUT creates it with the settings it names.
@@ -210,6 +236,7 @@ void Model::apply(const wire::PackEntry& entry) {
       ++coverage_.drops;
       for (const ModelEvent& event : events_in(entry.first, entry.last)) {
         if (!event.removed_by) { verdict_.fail("a pack is dropped with position " + std::to_string(event.position)); }
+        omit(events_[event.position - 1]);
       }
     }
   }

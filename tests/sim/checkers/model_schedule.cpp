@@ -42,6 +42,7 @@ void Model::apply_takes(const wire::PublishView& entry, const wire::RequestView&
     } else {
       coverage_.packed_envelopes += events_[take.position.value - 1].log_index <= packed_to_ ? 1 : 0;
       schedule_.deliver(take.position.value);
+      events_.back().envelope = take.position.value;
     }
   }
 }

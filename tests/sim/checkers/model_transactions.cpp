@@ -49,6 +49,7 @@ void Model::take_staged(const wire::PublishView& entry, const wire::RequestView&
       ++coverage_.staged_duplicates;
     } else if (!is_closed(record.topic)) {
       store(record);
+      events_.back().envelope = std::ranges::max(request.takes, {}, &wire::Take::position).position.value;
     }
   }
 }

@@ -80,7 +80,7 @@ void PackChecker::check_pack(const SimNode& node, const broker::BuiltPack& pack)
   std::uint64_t events = 0;
   std::uint64_t ids = 0;
   for (const ModelEvent& event : model_.events_in(row.first_index, row.last_index)) {
-    events += event.is_gone(raft::Index{row.number}) ? 0 : 1;
+    events += event.is_omitted(raft::Index{row.number}) ? 0 : 1;
     ids += model_.has_known_id(event, raft::Index{row.number}) ? 1 : 0;
   }
   if (events != pack.facts.events || ids != pack.facts.ids - pack.facts.other_ids) {
@@ -135,7 +135,7 @@ bool PackChecker::retains_any(const std::vector<std::uint64_t>& positions, const
                               raft::Index as_of) const {
   for (auto next = std::ranges::upper_bound(positions, row.after.value);
        next != positions.end() && *next <= row.last_position.value; ++next) {
-    if (!model_.events()[*next - 1].is_gone(as_of)) { return true; }
+    if (!model_.events()[*next - 1].is_omitted(as_of)) { return true; }
   }
   return false;
 }
@@ -143,7 +143,7 @@ bool PackChecker::retains_any(const std::vector<std::uint64_t>& positions, const
 void PackChecker::erased(const std::string& owner, const SimDisk& image, raft::Index index) {
   const auto check = [&](const std::string& where, raft::Index first, raft::Index last, raft::Index as_of) {
     for (const ModelEvent& event : model_.events_in(first, last)) {
-      if (event.is_gone(index) && !event.is_gone(as_of)) {
+      if (event.is_gone(index) && !event.is_omitted(as_of)) {
         std::string what = owner;
         what.append(" has position ").append(std::to_string(event.position)).append(" in ").append(where);
         return verdict_.fail(what.append(" after a purge"));
@@ -162,7 +162,7 @@ void PackChecker::erased(const std::string& owner, const SimDisk& image, raft::I
 void PackChecker::check_gaps(const SimNode& node, const broker::LocalState& state) {
   const auto check_gap = [&](std::uint64_t after, std::uint64_t last) {
     for (std::uint64_t i = after; i < last; ++i) {
-      if (!model_.events()[i].is_gone(state.applied_index())) {
+      if (!model_.events()[i].is_omitted(state.applied_index())) {
         return verdict_.fail(node.name() + " has position " + std::to_string(i + 1) +
                              " neither in a pack nor in its log");
       }

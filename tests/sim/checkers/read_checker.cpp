@@ -20,6 +20,7 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
                        const broker::ReadBatch& batch, raft::Index applied, std::shared_ptr<Awareness> awareness) {
   // What an entry removes is gone at once, though the entry counts as applied only after its further steps.
   if (batch.last_loss == applied.next()) { applied = batch.last_loss; }
+  const bool may_skip_offsets = batch.has_holes || batch.spans_partitions || !selector.single_topic();
   Read read{.reader = std::move(reader),
             .selector = std::move(selector),
             .from = from.after.value,
@@ -31,6 +32,7 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
             .next = batch.next.after.value,
             .applied = batch.applied.value,
             .up_to_date = batch.up_to_date,
+            .may_skip_offsets = may_skip_offsets,
             .direction = from.direction,
             .events = {}};
   for (const auto& event : batch.events) {
@@ -45,9 +47,23 @@ void ReadChecker::read(std::string reader, broker::Selector selector, const brok
   reads_.push_back(std::move(read));
 }
 
+void ReadChecker::returned(const broker::ReadBatch& batch, raft::Index asked_at) {
+  for (const broker::ReadEvent& event : batch.events) { returned_.emplace_back(event.position, asked_at); }
+}
+
 void ReadChecker::after() {
+  for (const auto& [position, asked_at] : std::exchange(returned_, {})) { check_retained(position, asked_at); }
   for (const Read& read : std::exchange(reads_, {})) {
     read.direction == broker::Direction::forward ? check(read) : check_backward(read);
+  }
+}
+
+void ReadChecker::check_retained(Position position, raft::Index asked_at) {
+  if (position.value > model_.events().size()) { return verdict_.fail("a reader gets what is not committed"); }
+  const ModelEvent& event = model_.events()[position.value - 1];
+  if (event.is_trimmed(asked_at) || (event.is_withdrawn && event.is_gone(asked_at))) {
+    verdict_.fail("a reader gets position " + std::to_string(event.position) + " of " + event.topic +
+                  ", which was removed before it asked");
   }
 }
 
@@ -61,9 +77,9 @@ void ReadChecker::fail(const Read& read, const std::string& what, std::uint64_t 
                 std::to_string(read.from) + " to " + std::to_string(read.next) + ")");
 }
 
-/// The event matches, and was still retained when the node answered.
+/// The event matches, and was still retained when the node answered. It may have been applying a withdrawal.
 bool ReadChecker::is_missing(const Read& read, const ModelEvent& event) {
-  return is_selected(read.selector, event) && !event.is_gone(read.applied_index);
+  return is_selected(read.selector, event) && !event.is_gone(read.applied_index + (event.is_withdrawn ? 1 : 0));
 }
 
 /// The reader needs no gap for this event, which is gone.
@@ -97,6 +113,8 @@ void ReadChecker::check(const Read& read) {
       return fail(read, "is not given", position);
     } else if (event.is_needed && !is_aware(read, event)) {
       return fail(read, "is not told that retention took", position);
+    } else if (event.is_withdrawn && !event.is_trimmed(read.applied_index.next()) && !read.may_skip_offsets) {
+      return fail(read, "is not told that its topic has a hole at", position);
     }
   }
   if (given < read.events.size()) {
@@ -141,7 +159,7 @@ void ReadChecker::check_gap(const Read& read) {
   }
   for (std::uint64_t position = from.value; position <= to.value; ++position) {
     const ModelEvent& event = model_.events()[position - 1];
-    if (is_selected(read.selector, event) && event.is_gone(read.applied_index)) { return; }
+    if (is_selected(read.selector, event) && event.is_lost(read.applied_index)) { return; }
   }
   fail(read, "is told a gap in which nothing is missing, up to", to.value);
 }
@@ -150,7 +168,7 @@ void ReadChecker::check_gap(const Read& read) {
 /// merges may name the same tombstone, so a gap that ends at such an event is believed.
 void ReadChecker::check_news(const Read& read, const broker::RemovedRange& gap, Awareness& awareness) {
   const ModelEvent& last = model_.events()[gap.to.value - 1];
-  if (!gap.last.is_forgotten && !last.is_compacted && last.is_gone(awareness.informed_to)) {
+  if (!gap.last.is_forgotten && !last.is_compacted && last.is_lost(awareness.informed_to)) {
     fail(read, "is told a gap for what was gone when it began or was last told, up to", gap.to.value);
   }
   awareness.informed_to = read.applied_index;

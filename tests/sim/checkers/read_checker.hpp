@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
@@ -32,6 +33,8 @@ class ReadChecker {
   /// Without `awareness`, the known losses of `from` are believed.
   void read(std::string reader, broker::Selector selector, const broker::ReadState& from,
             const broker::ReadBatch& batch, raft::Index applied, std::shared_ptr<Awareness> awareness = {});
+  /// Of any read, which began when its node had applied `asked_at`: none of its events was removed by then.
+  void returned(const broker::ReadBatch& batch, raft::Index asked_at);
   void after();
 
  private:
@@ -55,10 +58,12 @@ class ReadChecker {
     std::uint64_t next = 0;
     std::uint64_t applied = 0;
     bool up_to_date = false;
+    bool may_skip_offsets = false;  ///< otherwise a session takes a missing offset for a gap
     broker::Direction direction = broker::Direction::forward;
     std::vector<Event> events;
   };
 
+  void check_retained(Position position, raft::Index asked_at);
   void check(const Read& read);
   void check_backward(const Read& read);
   void check_gap(const Read& read);
@@ -71,6 +76,7 @@ class ReadChecker {
   Verdict& verdict_;
   const Model& model_;
   std::vector<Read> reads_;
+  std::vector<std::pair<Position, raft::Index>> returned_;
 };
 
 }  // namespace weir::sim

@@ -11,10 +11,6 @@
 namespace weir::sim {
 namespace {
 
-/// The model knows the bytes below a floor exactly, and with holes a leader only estimates them.
-constexpr wire::Setting kNoLimit{.kind = wire::Setting::Kind::off, .value = 0};
-constexpr wire::TopicSettings kCompacted{
-    .age_ms = kNoLimit, .bytes = kNoLimit, .count = kNoLimit, .dedup_ms = {}, .compact = true};
 constexpr std::uint32_t kKeyPartitionsMax = 4;
 
 }  // namespace
@@ -49,7 +45,10 @@ broker::WriteRequest KeyWriter::draw() {
   }
   if (dice_.chance(1, 20)) { return wire::TopicChange{.topic = topic(), .settings = kCompacted}; }
   wire::PublishBuilder builder;
-  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) { add_event(builder, topic(), {}); }
+  for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
+    const bool is_late = world_.features.has(Feature::removals) && dice_.chance(1, 4);
+    add_event(builder, is_late ? kLateKeysTopic : topic(), {});
+  }
   return broker::to_write_request(builder.finish().value()).value();
 }
 
@@ -135,10 +134,10 @@ void TableReader::read(SimNode& node) {
   }
   node.node().start_read(selector_, from, [this, &node, attempt = ++attempt_](const auto& started) {
     if (!started) { return; }
-    node.node().read(selector_, started->state, {.events_max = 1 + dice_.below(30)},
-                     [this, &node, attempt](const auto& batch) {
-                       if (batch && attempt == attempt_) { take(*batch, node.node().state().applied_index()); }
-                     });
+    node.read(selector_, started->state, {.events_max = 1 + dice_.below(30)},
+              [this, &node, attempt](const auto& batch) {
+                if (batch && attempt == attempt_) { take(*batch, node.node().state().applied_index()); }
+              });
   });
 }
 
@@ -169,8 +168,8 @@ void TableReader::compare(Position end, raft::Index applied) {
     const auto behind = std::ranges::upper_bound(positions, end.value);
     if (behind == positions.begin() || !selector_.matches(key.first)) { continue; }
     const ModelEvent& latest = model.events()[*std::prev(behind) - 1];
-    // Retention leaves no tombstone.
-    if (latest.is_gone(applied) && !latest.is_compacted) { continue; }
+    // Retention leaves no tombstone, and nobody is told of a withdrawal.
+    if ((latest.is_gone(applied) && !latest.is_compacted) || latest.is_withdrawn) { continue; }
     const auto row = table_.find(key);
     const std::uint64_t has = row == table_.end() ? 0 : row->second;
     // The table may have been loaded from a node that had applied the removal already.

@@ -69,7 +69,7 @@ void Latecomer::read(SimNode& node, const broker::ReadState& from) {
       state_.after = batch->events[dice_.below(batch->events.size())].position;
     }
   };
-  node.node().read(selector_, from, {.events_max = 1 + dice_.below(10)}, take);
+  node.read(selector_, from, {.events_max = 1 + dice_.below(10)}, take);
 }
 
 }  // namespace weir::sim

@@ -29,13 +29,17 @@ constexpr const char* kLateGroup = "late";
   return events;
 }
 
+/// A hole is counted from the merge that leaves it until the node has rewritten its pack.
+[[nodiscard]] bool may_count_as_hole(const ModelEvent& event, raft::Index as_of) {
+  return event.is_compacted || (event.is_withdrawn && event.is_omitted(as_of));
+}
+
 /// Whether a node retained the event during all that time, and at some moment of it.
 [[nodiscard]] bool was_always_there(const ModelEvent& event, raft::Index from, raft::Index to) {
   return event.log_index <= from && !event.is_gone(to);
 }
 [[nodiscard]] bool was_ever_there(const ModelEvent& event, raft::Index from, raft::Index to) {
-  // A compacted event is counted until the node has rewritten its pack.
-  return event.log_index <= to && (!event.is_gone(from) || event.is_compacted);
+  return event.log_index <= to && (!event.is_gone(from) || may_count_as_hole(event, to));
 }
 
 /// Changes when a request fails; empty while reads of evicted events fail without one.
@@ -134,17 +138,14 @@ void Seeker::read(SimNode& node, const std::shared_ptr<Seek>& seek) {
   broker::ReadLimits limits;
   limits.events_max = 1 + dice_.below(among_ == Among::ending_topics ? 30 : 300);
   limits.bytes_max = dice_.chance(1, 3) ? 1 + dice_.below(3'000) : limits.bytes_max;
-  node.node().read(
-      seek->selector, seek->state, limits, [this, &node, seek, asked_at = applied_at(node)](const auto& batch) {
-        world_.history.coverage.failed_fetches +=
-            !batch && batch.error() == broker::ReadError::bucket_unavailable ? 1 : 0;
-        if (!batch) { return; }
-        world_.history.coverage.backward_pages += seek->state.direction == broker::Direction::backward ? 1 : 0;
-        check_soon([this, events = batch->events, asked_at] { check_retained(events, asked_at); });
-        // An offset means nothing to a new topic of the same name. The broker's sessions drop it then.
-        if (seek->state.offset_floor != Offset{} && batch->lifecycle.created_at != seek->created_at) { return; }
-        got(node, seek, *batch);
-      });
+  node.read(seek->selector, seek->state, limits, [this, &node, seek](const auto& batch) {
+    world_.history.coverage.failed_fetches += !batch && batch.error() == broker::ReadError::bucket_unavailable ? 1 : 0;
+    if (!batch) { return; }
+    world_.history.coverage.backward_pages += seek->state.direction == broker::Direction::backward ? 1 : 0;
+    // An offset means nothing to a new topic of the same name. The broker's sessions drop it then.
+    if (seek->state.offset_floor != Offset{} && batch->lifecycle.created_at != seek->created_at) { return; }
+    got(node, seek, *batch);
+  });
 }
 
 void Seeker::got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker::ReadBatch& batch) {
@@ -162,16 +163,6 @@ void Seeker::got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker:
   seek->state = batch.next;
   if (seek->reads_left > 0 && !batch.up_to_date) {
     node.later(dice_.between(100, 5'000), [this, &node, seek] { read(node, seek); });
-  }
-}
-
-void Seeker::check_retained(const std::vector<broker::ReadEvent>& events, raft::Index asked_at) {
-  for (const broker::ReadEvent& given : events) {
-    const ModelEvent& event = model().events().at(given.position.value - 1);
-    if (event.is_gone(asked_at) && !event.is_compacted) {
-      return world_.checkers->verdict.fail("a reader gets position " + std::to_string(event.position) + " of " +
-                                           event.topic + ", which was removed before it asked");
-    }
   }
 }
 
@@ -202,7 +193,7 @@ void Seeker::check_last(const Seek& seek, std::uint64_t first, raft::Index ended
     const bool has_gone_since =
         event->position > seek.begun_after.value && was_ever_there(*event, seek.begun_at, ended_at);
     if (event->position < first) {
-      holes_before = is_there ? 0 : holes_before + (event->is_compacted || has_gone_since ? 1 : 0);
+      holes_before = is_there ? 0 : holes_before + (may_count_as_hole(*event, ended_at) || has_gone_since ? 1 : 0);
     }
     at_least += is_there && event->position >= first ? 1 : 0;
     at_most += event->position >= first && was_ever_there(*event, seek.begun_at, ended_at) ? 1 : 0;
@@ -259,20 +250,23 @@ void Seeker::check_lag(const broker::GroupInfo& group, raft::Index begun_at, raf
   const std::uint64_t after = committed == 0 ? 0 : model().position_before(events.at(committed - 1).log_index);
   std::uint64_t at_least = 0;
   std::uint64_t at_most = 0;
+  std::uint64_t subtracted = 0;  // withdrawn events that may have left before they were counted
   std::uint64_t oldest_min_ms = UINT64_MAX;
   std::uint64_t oldest_max_ms = UINT64_MAX;
   for (const ModelEvent* const event : matching(model(), broker::selector_of(group), after)) {
-    if (was_ever_there(*event, begun_at, ended_at)) {
-      ++at_most;
-      oldest_min_ms = std::min(oldest_min_ms, event->time_ms);
-    }
+    const bool was_stored = event->is_withdrawn && !event->is_omitted(begun_at);
+    const bool may_count = was_ever_there(*event, begun_at, ended_at) || (was_stored && event->position <= committed);
+    at_most += may_count ? 1 : 0;
+    subtracted += (was_stored && event->is_omitted(ended_at)) || event->is_named_late ? 1 : 0;
+    if (may_count || was_stored) { oldest_min_ms = std::min(oldest_min_ms, event->time_ms); }
     if (event->position > committed && was_always_there(*event, begun_at, ended_at)) {
       ++at_least;
       oldest_max_ms = std::min(oldest_max_ms, event->time_ms);
     }
   }
   const std::uint64_t oldest_ms = group.oldest_ms.value_or(UINT64_MAX);
-  if (group.lag < at_least || group.lag > at_most || oldest_ms < oldest_min_ms || oldest_ms > oldest_max_ms) {
+  if (group.lag + subtracted < at_least || group.lag > at_most || oldest_ms < oldest_min_ms ||
+      (group.lag > 0 && oldest_ms > oldest_max_ms)) {
     world_.checkers->verdict.fail("group " + group.name + " behind position " + std::to_string(committed) +
                                   " has a lag of " + std::to_string(group.lag) + " since " + std::to_string(oldest_ms) +
                                   ", not of " + std::to_string(at_least) + " to " + std::to_string(at_most) +

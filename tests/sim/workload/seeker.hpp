@@ -44,8 +44,6 @@ class Seeker {
   void seek(SimNode& node);
   void read(SimNode& node, const std::shared_ptr<Seek>& seek);
   void got(SimNode& node, const std::shared_ptr<Seek>& seek, const broker::ReadBatch& batch);
-  /// None of the events was removed when the node had applied `asked_at`.
-  void check_retained(const std::vector<broker::ReadEvent>& events, raft::Index asked_at);
   /// `first` is the position of the first event that the reader got, or one behind all that it looked at.
   void check_start(const Seek& seek, std::uint64_t first, raft::Index ended_at);
   void check_last(const Seek& seek, std::uint64_t first, raft::Index ended_at);

@@ -82,7 +82,7 @@ void Subscriber::read() {
   broker::ReadLimits limits;
   limits.events_max = 1 + dice_.below(20);
   limits.bytes_max = dice_.chance(1, 2) ? 1 + dice_.below(3'000) : limits.bytes_max;
-  world_.nodes[place_]->node().read(
+  world_.nodes[place_]->read(
       selector_, state_, limits,
       while_here([this](std::expected<broker::ReadBatch, broker::ReadError> batch) { got(std::move(batch)); }));
 }

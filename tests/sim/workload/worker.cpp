@@ -190,7 +190,7 @@ void Worker::look_for_gap(SimNode& node, std::uint64_t lease, const wire::Handed
   awareness->began_by = beginning->at;
   awareness->informed_to = beginning->is_dated ? beginning->at : raft::Index{};
   const broker::Selector selector = broker::group_selector(kWorkersGroup, events.patterns, events.dead_letter_topic);
-  node.node().read(selector, from, {.events_max = 5}, [this, &node, selector, from, awareness](const auto& batch) {
+  node.read(selector, from, {.events_max = 5}, [this, &node, selector, from, awareness](const auto& batch) {
     if (!batch) { return; }
     world_.checkers->readers.read("of a lease", selector, from, *batch, node.node().state().applied_index(), awareness);
   });
