@@ -50,13 +50,4 @@ wire::EventResult StoredEntry::at(std::uint32_t ordinal) const {
       .partition = values::split_partition(name).number};
 }
 
-std::optional<std::uint32_t> StoredEntry::ordinal_at(Position position) const {
-  if (!row_ || position < row_->first_position || position - row_->first_position >= row_->stored_count) {
-    return std::nullopt;
-  }
-  auto ordinal = static_cast<std::uint32_t>(position - row_->first_position);
-  for (const std::uint32_t skipped : row_->skipped) { ordinal += skipped <= ordinal ? 1 : 0; }
-  return ordinal;
-}
-
 }  // namespace weir::broker

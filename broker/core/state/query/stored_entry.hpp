@@ -23,8 +23,6 @@ class StoredEntry {
   [[nodiscard]] std::optional<wire::EventResult> find(std::uint32_t ordinal) const;
   /// The same, where it is known that the entry stored the event.
   [[nodiscard]] wire::EventResult at(std::uint32_t ordinal) const;
-  /// The ordinal of the event at this position; empty if the entry did not store it.
-  [[nodiscard]] std::optional<std::uint32_t> ordinal_at(Position position) const;
 
  private:
   DecodedEntryPtr entry_;
