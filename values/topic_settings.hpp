@@ -1,5 +1,5 @@
-// The settings of a topic, each declared once (docs/api/topics.md). Brokers parse, print, merge and save them by these
-// rows, and mirrors copy them so. Values only: no thread rule.
+// The settings of a topic, each declared once (docs/api/topics.md). Brokers parse, print, merge and inherit them by
+// these rows, and mirrors copy them so. The schemas in wire/ have a field for each. Values only: no thread rule.
 #pragma once
 
 #include <array>
