@@ -96,6 +96,13 @@ std::vector<TableUse> uses_of_topics() {
                                    [](const auto& page) { EXPECT_EQ(page.value().waiting.size(), 1U); });
            },
        .prepare = [](PackedNode& on) { publish_one(on, in_envelope({.topic = "one"}, "+900000")); }},
+      {.tables = {"retained_delays"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             accepted(on, view_of({.events = {{.topic = row, .due = "+0"}}, .key = row}));
+             if (on.state().schedule().size() == 0) { return; }
+             accepted(on, view_of({.events = {{.topic = row, .takes = on.state().last_position().value}}}));
+           }},
       {.tables = {"key_timers"},
        .add =
            [](PackedNode& on, const std::string& row) {
