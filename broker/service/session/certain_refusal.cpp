@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/core/state/query/id_search.hpp"
+#include "broker/core/state/query/same_content.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "raft/check.hpp"
@@ -75,7 +76,9 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
   const auto selector = partition_selector(publish.topic, (*found)->original.partition);
   const auto stored = co_await event_at(thread, selector, offset);
   if (stored && is_other_event(stored->view(), event)) {
-    co_return refusal_of_kind(wire::RefusalKind::id_reuse, offset);
+    std::string detail = "this id was stored with " + difference(stored->view(), event);
+    detail += " at offset " + std::to_string(offset.value);
+    co_return refusal_of_kind(wire::RefusalKind::id_reuse, offset, std::move(detail));
   }
   co_return std::nullopt;
 }
