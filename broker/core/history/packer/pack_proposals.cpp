@@ -39,6 +39,16 @@ constexpr std::size_t kForgottenPerCut = 32'768;
          (state.level() >= wire::Level::exact_floors && !state.tables().erased_keys.rows().empty());
 }
 
+/// The end of the log files of which retention has left nothing but ids that are remembered forever; 0 = there are
+/// none.
+[[nodiscard]] raft::Index end_of_outlived_files(const LocalState& state, const Disk& disk) {
+  if (state.ids().forever().size() == 0 || !state.topics().has_outlived_ids()) { return {}; }
+  const raft::Index first_kept = state.events().first_kept().value_or(state.applied_index());
+  raft::Index end;
+  for (const storage::LogFile& file : disk.log_files()) { end = file.end <= first_kept ? file.end : end; }
+  return end;
+}
+
 }  // namespace
 
 std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to) {
@@ -167,6 +177,10 @@ std::optional<CutLimits> PackProposals::cut_due() const {
   const auto oldest_ms = oldest_unpacked_ms(first);
   if (oldest_ms && now_ms() - *oldest_ms > limits_.after_ms) {
     cut.before_ms = now_ms() - (limits_.after_ms / 2);
+    return cut;
+  }
+  if (const raft::Index end = end_of_outlived_files(state_, disk_); oldest_ms && end > first) {
+    cut.last = end.prev();
     return cut;
   }
   // The file in use counts too, but only entries before it free anything, or make this number fall.
