@@ -26,6 +26,7 @@ class PackedTwins : public testing::TestWithParam<std::uint64_t> {
       made.events.push_back(std::move(event));
     }
     if (below(4) == 0) { made.key = id(); }
+    made.principal = sent.size() % 4;
     return sent.emplace_back(std::move(made));
   }
 
