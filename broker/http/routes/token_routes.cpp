@@ -233,6 +233,9 @@ Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest r
 }
 
 Answer session_end_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
+  // Other parameters, such as those that defeat caches, must not keep anybody signed in.
+  const bool is_conditional = request->query.contains("dry_run=") || request->query.contains("expect=");
+  if (is_conditional) { co_return to_response(bad_request("this route has no conditions and no dry run")); }
   co_return session_cookie(*connection, *request, {}, 0);
 }
 
