@@ -113,10 +113,8 @@ class SmallDiskCase(unittest.TestCase):
         answer = broker.client.request("PATCH", "/v1/topics/a", b'{"retention":{"count":10}}')
         self.assertEqual(answer.status, 200, repr(answer))
         self.wait_until_it_takes_events(broker, "b")
-        # Events of one batch are retained or removed together, and not all at once.
-        kept = range(10, 10 + batch + 1)
-        wait_until(lambda: broker.client.get("/v1/topics/a").json()["events"] in kept, 30, f"{kept} events are left")
-        self.assertIn(len(broker.client.events("a")), kept)
+        wait_until(lambda: broker.client.get("/v1/topics/a").json()["events"] == 10, 30, "10 events are left")
+        self.assertEqual(len(broker.client.events("a")), 10)
         # What is left may still be copied into a smaller pack, which takes room at first.
         wait_until(lambda: "disk" not in broker.client.get("/readyz").json(), 30, "the disk has room")
         self.fill(broker, "b", batch)

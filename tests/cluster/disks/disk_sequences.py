@@ -181,7 +181,6 @@ class Sequence:
         self.first_offsets[noise] = noise.count - count
 
     def wait_for_retention(self):
-        """Events that were coalesced into one entry go together, but here each has its own."""
         for noise, first in self.first_offsets.items():
             path = f"/v1/topics/{noise.topic}"
             if first > 0:

@@ -176,7 +176,7 @@ class Groups(unittest.TestCase):
 
     def test_what_retention_took_is_told_and_can_be_passed(self):
         for first in range(0, 20, 5):
-            self.publish(ORDERS, 5, first)  # retention keeps whole entries of the log
+            self.publish(ORDERS, 5, first)
         self.make_group()
         self.assertEqual(self.broker.ask(COMMIT, json.dumps({"cursor": self.group()["cursor"]})).status, 200)
         client = self.cluster.follower().client
