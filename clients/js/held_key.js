@@ -1,5 +1,6 @@
 // One publish of a hold on a shared WebSocket, and what becomes of it. To its socket, it is like a subscription.
 
+import {onPageHide} from "./runtime.js";
 import {replyOf} from "./socket_calls.js";
 
 /**
@@ -22,6 +23,7 @@ export class HeldKey {
   #reject = () => {};
   /** @type {(loss: Loss) => void} */
   #lose = () => {};
+  #unwatchPage = () => {};
   /** @type {import("./connection.js").Stream["onHealth"]} */
   onHealth = () => {};
 
@@ -44,7 +46,10 @@ export class HeldKey {
 
   begin() {
     const frame = `{"op":"pub","topic":${JSON.stringify(this.#topic)},${this.#members.slice(1)}`;
-    if (this.#channel.request(frame)) this.#state = "sent";
+    if (!this.#channel.request(frame)) return;
+    this.#state = "sent";
+    // A page in the back/forward cache keeps its socket, and the browser responds to pings for it.
+    this.#unwatchPage = onPageHide(() => this.abandon());
   }
 
   /**
@@ -65,7 +70,7 @@ export class HeldKey {
       if (op === "error") this.respond(replyOf(message, ""));
       this.#lose({kind: "disconnected", to: message.to});
     }
-    this.#state = "over";
+    this.#finish();
     return false;
   }
 
@@ -76,7 +81,7 @@ export class HeldKey {
 
   /** @param {unknown} error */
   fail(error) {
-    this.#state = "over";
+    this.#finish();
     this.#reject(error);
     this.#lose({kind: "disconnected"});
   }
@@ -89,5 +94,10 @@ export class HeldKey {
   /** Lets the key expire. Only the end of its socket does that, so the other tenants reconnect. */
   abandon() {
     if (this.#state !== "over") this.#channel.disconnect();
+  }
+
+  #finish() {
+    this.#state = "over";
+    this.#unwatchPage();
   }
 }

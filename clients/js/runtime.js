@@ -26,3 +26,13 @@ export function onNetworkChange(callback) {
   for (const name of names) kGlobal.addEventListener?.(name, callback);
   return () => names.forEach((name) => kGlobal.removeEventListener?.(name, callback));
 }
+
+/**
+ * Calls back when the user navigates away from this page. Returns the function that cancels this.
+ * @param {() => void} callback
+ */
+export function onPageHide(callback) {
+  if (!("document" in globalThis)) return () => {};
+  kGlobal.addEventListener?.("pagehide", callback);
+  return () => void kGlobal.removeEventListener?.("pagehide", callback);
+}

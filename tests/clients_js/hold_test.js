@@ -5,7 +5,9 @@ import {test} from "node:test";
 
 import {fakeBroker, inVirtualTime, stored} from "./virtual_time.js";
 
-globalThis.document = {};
+const view = new EventTarget();
+Object.assign(globalThis, {document: {}, addEventListener: view.addEventListener.bind(view),
+  removeEventListener: view.removeEventListener.bind(view)});
 const {connect} = await import("../../clients/js/weir.js");
 
 const kOptions = {key: "ann/1", ttl: 9_000};
@@ -127,6 +129,17 @@ test("no socket keeps a key that the program does not hold", (t) => inVirtualTim
     await weir.close();
   }
 }));
+
+test("a page that the user leaves closes its socket, and holds again when it runs", (t) => inVirtualTime(t,
+    async (clock) => {
+      const {weir, sockets, pubs} = page();
+      await weir.hold("online", 1, kOptions);
+      view.dispatchEvent(new Event("pagehide"));
+      assert.equal(sockets[0].isOpen, false);
+      await clock.advance(500);
+      assert.deepEqual(pubs.map(({data}) => data), [1, 1]);
+      await weir.close();
+    }));
 
 const kObstacles = {
   "an older broker": {problem: refusal(400, "bad-request", {detail: "'hold' is not a member of an event"})},
