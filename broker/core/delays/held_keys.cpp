@@ -3,10 +3,18 @@
 #include <utility>
 #include <vector>
 
+#include "values/partition_name.hpp"
+
 namespace weir::broker {
 namespace {
 
 constexpr std::uint32_t kHoldRoundMs = 1'000;
+
+/// A timer outlasts the retention of its event, until an erasure.
+bool is_below_floor(const Topics& topics, const HeldKey& key, const KeyTimers::Timer& timer) {
+  const auto partition = topics.find(values::partition_name(key.topic, timer.partition.value_or(0)));
+  return partition && timer.position <= topics[*partition].removed_to;
+}
 
 }  // namespace
 
@@ -47,7 +55,7 @@ std::optional<HoldLoss> HeldKeys::loss_of(const HeldKey& key) const {
   }
   const auto topic = state.topics().find(key.topic);
   const KeyTimers::Timer* const timer = topic ? state.tables().key_timers.find(*topic, key.key) : nullptr;
-  if (timer == nullptr) { return HoldLoss::ended; }
+  if (timer == nullptr || is_below_floor(state.topics(), key, *timer)) { return HoldLoss::ended; }
   return timer->position == key.position ? std::nullopt : std::optional(HoldLoss::taken);
 }
 

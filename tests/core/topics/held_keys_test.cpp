@@ -44,9 +44,9 @@ class HeldKeysOfANode : public testing::Test {
 
 TEST_F(HeldKeysOfANode, ExpireOneTtlAfterTheirReleaseAndStoreNothingBefore) {
   const Position position = hold("ann");
-  const raft::Index applied = on.state().applied_index();
+  on.pack_all();
   on.pass_ms(10 * kTtlMs);
-  EXPECT_EQ(on.state().applied_index(), applied);
+  EXPECT_EQ(on.state().last_position(), position);
   EXPECT_EQ(on.node->counters().held_keys, 1U);
   on.node->release(position);
   on.pass_ms(kTtlMs - 1'100);
