@@ -15,6 +15,9 @@ namespace {
 constexpr std::string_view kComponents =
 #include "broker/http/documents/components.inc"
     ;
+constexpr std::string_view kSchemas =
+#include "broker/http/documents/schemas.inc"
+    ;
 /// The text messages of WebSockets, by who sends them.
 constexpr std::string_view kMessages =
 #include "broker/http/documents/messages.inc"
@@ -193,7 +196,13 @@ std::string make_openapi() {
   document.text("openapi", "3.1.0");
   document.raw("info", R"({"title":"weir","version":")" WEIR_VERSION
                        R"(","description":"A replicated event broker. docs/api.md says what the parameters mean."})");
-  document.raw("servers", R"([{"url":"/"}])").raw("paths", paths_json()).raw("components", kComponents).end();
+  document.raw("servers", R"([{"url":"/"}])").raw("paths", paths_json()).raw("components", "");
+  JsonObject components(json);
+  for (const std::string_view name : {"securitySchemes", "responses", "headers", "parameters"}) {
+    components.raw(name, member_of(kComponents, name));
+  }
+  components.raw("schemas", kSchemas).end();
+  document.end();
   return json += '\n';
 }
 
@@ -260,7 +269,7 @@ std::string make_asyncapi() {
   document.raw("channels", channels).raw("operations", operations);
   document.raw("components", "");
   JsonObject components(json);
-  components.raw("messages", messages).raw("schemas", member_of(kComponents, "schemas"));
+  components.raw("messages", messages).raw("schemas", kSchemas);
   components.raw("securitySchemes", member_of(kComponents, "securitySchemes")).end();
   document.end();
   return json += '\n';
