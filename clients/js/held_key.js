@@ -26,6 +26,8 @@ export class HeldKey {
   #unwatchPage = () => {};
   /** @type {import("./connection.js").Stream["onHealth"]} */
   onHealth = () => {};
+  /** The publish was sent, and no response has said whether it is stored. */
+  isInDoubt = false;
 
   /**
    * @param {import("./sockets.js").Channel} channel
@@ -48,6 +50,7 @@ export class HeldKey {
     const frame = `{"op":"pub","topic":${JSON.stringify(this.#topic)},${this.#members.slice(1)}`;
     if (!this.#channel.request(frame)) return;
     this.#state = "sent";
+    this.isInDoubt = true;
     // A page in the back/forward cache keeps its socket, and the browser responds to pings for it.
     this.#unwatchPage = onPageHide(() => this.abandon());
   }
@@ -58,6 +61,7 @@ export class HeldKey {
    */
   receive(message) {
     const {op} = message;
+    if (message.rid) this.isInDoubt = Boolean(message.problem?.type.endsWith(":outcome-unknown"));
     if (op === "hold-lost") {
       // Before the ack, it is about an earlier event.
       if (this.#state !== "held" || message.topic !== this.#topic || message.key !== this.#key) return true;

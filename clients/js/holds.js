@@ -15,6 +15,8 @@ import {chooseHoldSockets} from "./transports.js";
 const kBeatsPerTtl = 3;
 // A socket that has held a key for this long has worked.
 const kWorkedMs = 5_000;
+// A broker keeps a publish for seconds while it looks for a leader, and may store it after its retry.
+const kLateMs = 30_000;
 
 /**
  * @typedef {import("./weir.js").CallOptions} CallOptions
@@ -61,6 +63,8 @@ class Hold {
   #waiting;
   /** @type {Promise<void> | undefined} */
   #released;
+  /** Until then, by performance.now(), the event that takes the key may be this hold's own. */
+  #doubtUntil = -Infinity;
 
   /** @param {Owner} owner @param {string} topic @param {HoldOptions & {key: string}} options */
   constructor(owner, topic, options) {
@@ -172,7 +176,10 @@ class Hold {
       for (let failures = 0, isDue = first === "now"; ; isDue = false) {
         const loss = isDue ? undefined : await this.#nextLoss(signal);
         if (signal.aborted) return;
-        if (loss?.kind === "taken") return this.yieldKey();
+        if (loss?.kind === "taken") {
+          if (performance.now() >= this.#doubtUntil) return this.yieldKey();
+          this.#doubtUntil = -Infinity;
+        }
         if (loss?.kind === "disconnected" && this.#socket) {
           if (performance.now() - this.#socket.at >= kWorkedMs) failures = 0;
           this.#owner.requests.leave(this.#socket.member);
@@ -204,9 +211,14 @@ class Hold {
   async #publish(line, limits, head = '{"hold":true,') {
     const {requests, connection, form} = this.#owner;
     const [path, wishes] = [pathOf(this.topic), {...limits, identity: this.#identity, repeat: true}];
-    const onSocket = () => connection.publish(path, {...wishes, giveUpOn: "older-members"},
-        (channel) => new HeldKey(channel, this.topic, this.key, head + line.slice(1)));
-    const exchange = await form.send(onSocket, async () => undefined);
+    /** @type {HeldKey | undefined} */
+    let tried;
+    const noteDoubt = () => void (tried?.isInDoubt && (this.#doubtUntil = performance.now() + kLateMs));
+    const onSocket = () => connection.publish(path, {...wishes, giveUpOn: "older-members"}, (channel) => {
+      noteDoubt();
+      return tried = new HeldKey(channel, this.topic, this.key, head + line.slice(1));
+    });
+    const exchange = await form.send(onSocket, async () => undefined).finally(noteDoubt);
     const held = exchange?.response.held;
     if (!held) {
       const headers = {"Content-Type": "application/x-ndjson; lines=events"};

@@ -97,6 +97,19 @@ test("a key that is taken is neither published nor deleted, until an update", (t
   await weir.close();
 }));
 
+test("a key that a lost publish may have taken is taken back, once", (t) => inVirtualTime(t, async (clock) => {
+  const {weir, sockets, pubs} = page({respond: () => (pubs.length === 1 ? "never" : undefined)});
+  await weir.subscribe("a").subscribed();
+  const losses = [];
+  await weir.hold("online", 1, {...kOptions, onLost: ({code}) => losses.push(code)});
+  for (const expected of [[3, []], [3, ["conflict"]]]) {
+    sockets.at(-1).lose(true);
+    await clock.advance(500);
+    assert.deepEqual([pubs.length, losses], expected);
+  }
+  await weir.close();
+}));
+
 test("a refused update leaves the former data, and a refused renewal ends the hold", (t) => inVirtualTime(t,
     async (clock) => {
       let problem;
