@@ -341,8 +341,8 @@ TEST(PublishEntry, AnHonestEntryOfAnotherWriterIsRead) {
 
 TEST(PublishEntry, Fault040FieldsOfALaterVersionAreSkipped) {
   RawEntry later = honest_entry();
-  later.numbers[40] = {1, 2, 3};
-  later.blobs[41] = "later";
+  later.numbers[60] = {1, 2, 3};
+  later.blobs[61] = "later";
   EXPECT_EQ(copy_of(viewed(later.build())), copy_of(viewed(honest_entry().build())));
 }
 
