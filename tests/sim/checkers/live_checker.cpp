@@ -110,7 +110,9 @@ class LiveChecker::Thread final : public broker::RunListener {
     for (; !runs_.empty() && dice_.chance(2, 3); runs_.pop_front()) {
       dice_.chance(1, 200) ? router_.skip_to(runs_.front()->last_index) : router_.add(runs_.front());
     }
-    while (router_.has_work() && dice_.chance(3, 4)) { router_.serve_next(); }
+    // While the thread does other work, subscribers join rounds that have begun, and more events arrive for these.
+    if (dice_.chance(1, 200)) { is_busy_ = !is_busy_; }
+    while (!is_busy_ && router_.has_work() && dice_.chance(3, 4)) { router_.serve_next(); }
     for (Subscriber& subscriber : subscribers_) {
       if (!subscriber.is_live() && state.applied_index() != raft::Index{} && dice_.chance(1, 8)) {
         subscriber.catch_up(state);
@@ -123,6 +125,7 @@ class LiveChecker::Thread final : public broker::RunListener {
   broker::LiveRouter router_;
   std::deque<std::shared_ptr<const broker::AppliedRun>> runs_;
   std::list<Subscriber> subscribers_;
+  bool is_busy_ = false;
 };
 
 void LiveChecker::started(SimNode& node) {
