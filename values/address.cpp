@@ -80,7 +80,7 @@ std::expected<std::string, std::string_view> web_origin(std::string_view scheme,
   if (colon == std::string_view::npos) { return origin; }
   const auto port = port_of(authority.substr(colon + 1));
   if (!port || *port == 0) { return std::unexpected("the port must be a number from 1 to 65535"); }
-  return *port == (scheme == "http" ? 80 : 443) ? origin : origin + ":" + std::to_string(*port);
+  return *port == (scheme == "http" ? kHttpPort : kHttpsPort) ? origin : origin + ":" + std::to_string(*port);
 }
 
 }  // namespace
@@ -104,9 +104,14 @@ std::expected<Address, std::string> parse_address(std::string_view text) {
   return Address{.host = std::string(host), .port = *port};
 }
 
-std::string show_address(const Address& address) {
-  const bool is_v6 = address.host.contains(':');
-  return (is_v6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
+std::string Address::text() const {
+  return (host.contains(':') ? "[" + host + "]" : host) + ":" + std::to_string(port);
+}
+
+std::string with_default_port(std::string_view authority, std::uint16_t port) {
+  // Brackets enclose the colons of an IPv6 address.
+  const bool has_port = authority.contains(':') && !authority.ends_with(']');
+  return std::string(authority) + (has_port ? "" : ":" + std::to_string(port));
 }
 
 std::expected<std::string, std::string> parse_origin(std::string_view text) {

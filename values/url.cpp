@@ -22,8 +22,7 @@ std::expected<Url, std::string> parse_url(std::string_view text) {
   const std::string authority(rest.substr(0, rest.find_first_of("/?")));
   if (authority.contains('@')) { return std::unexpected("must not have a user or a password"); }
   const bool is_tls = scheme == "https";
-  const bool has_port = authority.contains(':') && !authority.ends_with(']');
-  auto server = parse_address(has_port ? authority : authority + (is_tls ? ":443" : ":80"));
+  auto server = parse_address(with_default_port(authority, is_tls ? kHttpsPort : kHttpPort));
   if (!server || server->port == 0) { return std::unexpected("must name a host, and a port from 1 to 65535 if any"); }
   rest.remove_prefix(authority.size());
   return Url{.is_tls = is_tls,

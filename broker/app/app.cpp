@@ -202,7 +202,7 @@ void App::open_peer_port() {
   if (auto listening = links_->listen(); !listening) { throw TransientFailure(listening.error()); }
   if (config_.raft.port == 0) {
     config_.raft.port = links_->port();
-    const auto advertised = parse_endpoint(config_.node.raft_address);
+    const auto advertised = values::parse_address(config_.node.raft_address);
     if (advertised && advertised->port == 0) { config_.node.raft_address = config_.raft.text(); }
   }
 }

@@ -228,7 +228,7 @@ class Completion {
       config_.node.raft_address = config_.raft.text();
       origins_["raft.advertise"] = "default (raft.listen)";
     }
-    const auto advertised = parse_endpoint(config_.node.raft_address);
+    const auto advertised = values::parse_address(config_.node.raft_address);
     config_.peers = {Peer{config_.node.name, advertised.value_or(config_.raft)}};
     origins_["peers"] = "default (a single node)";
   }
@@ -267,7 +267,7 @@ Checked check_listen(std::string_view key, std::string_view flag, const Endpoint
 
 /// Unlike those of HTTP, Kafka's clients dial the advertised address even of a single node.
 Checked check_kafka(const Config& config) {
-  const auto advertised = parse_endpoint(config.node.clients.kafka);
+  const auto advertised = values::parse_address(config.node.clients.kafka);
   if (!config.kafka) {
     if (!advertised) { return {}; }
     return std::unexpected("kafka.advertise needs the port itself; add --kafka HOST:PORT");
@@ -289,7 +289,7 @@ Checked check_reachable(const Config& config) {
     return std::unexpected("http.listen " + config.http.text() +
                            " is not an address that others can dial; add --advertise-http HOST:PORT");
   }
-  const auto raft = parse_endpoint(config.node.raft_address);
+  const auto raft = values::parse_address(config.node.raft_address);
   if (raft && is_wildcard(*raft)) {
     return std::unexpected("raft.advertise " + config.node.raft_address +
                            " is not an address that others can dial; add --advertise-raft HOST:PORT");

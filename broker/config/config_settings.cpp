@@ -23,7 +23,7 @@ using row::Parsed;
 
 /// A node listens on an address of this machine, not on a name, as a name may resolve to several addresses.
 Parsed set_endpoint(Endpoint& field, std::string_view text) {
-  auto endpoint = parse_endpoint(text);
+  auto endpoint = values::parse_address(text);
   if (!endpoint) { return std::unexpected(endpoint.error()); }
   if (endpoint->host == "localhost") { endpoint->host = "127.0.0.1"; }
   field = std::move(*endpoint);
@@ -32,7 +32,7 @@ Parsed set_endpoint(Endpoint& field, std::string_view text) {
 
 /// Parses an address that others dial.
 [[nodiscard]] std::expected<Endpoint, std::string> parse_reachable(std::string_view text) {
-  auto endpoint = parse_endpoint(text);
+  auto endpoint = values::parse_address(text);
   if (endpoint && endpoint->port == 0) {
     return std::unexpected("'" + std::string(text) + "': nobody can dial port 0");
   }

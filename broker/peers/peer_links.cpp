@@ -63,7 +63,7 @@ void PeerLinks::dial(const std::string& node, const std::vector<std::string>& ad
   PeerPort& port = *impl_->port;
   std::vector<Endpoint> endpoints;
   for (const std::string& address : addresses) {
-    if (auto endpoint = parse_endpoint(address)) { endpoints.push_back(*std::move(endpoint)); }
+    if (auto endpoint = values::parse_address(address)) { endpoints.push_back(*std::move(endpoint)); }
   }
   const raft::NodeId id = wire::node_id(node);
   const bool is_new = !port.outlets.contains(id);

@@ -2,9 +2,6 @@
 
 #include <boost/asio/ip/address.hpp>
 #include <optional>
-#include <utility>
-
-#include "values/address.hpp"
 
 namespace weir::broker {
 namespace {
@@ -17,16 +14,6 @@ namespace {
 }
 
 }  // namespace
-
-std::string Endpoint::text() const {
-  return values::show_address({.host = host, .port = port});
-}
-
-std::expected<Endpoint, std::string> parse_endpoint(std::string_view text) {
-  auto address = values::parse_address(text);
-  if (!address) { return std::unexpected(std::move(address.error())); }
-  return Endpoint{std::move(address->host), address->port};
-}
 
 bool is_address(const Endpoint& endpoint) {
   return address_of(endpoint).has_value();

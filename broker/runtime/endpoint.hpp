@@ -1,21 +1,14 @@
 // Network addresses of brokers. Values only: no thread rule.
 #pragma once
 
-#include <cstdint>
-#include <expected>
 #include <string>
-#include <string_view>
+
+#include "values/address.hpp"
 
 namespace weir::broker {
 
-/// `host:port` or `[::1]:port`. When listening, port 0 lets the system choose one.
-struct Endpoint {
-  std::string host;
-  std::uint16_t port = 0;
-  [[nodiscard]] std::string text() const;
-  friend bool operator==(const Endpoint&, const Endpoint&) = default;
-};
-[[nodiscard]] std::expected<Endpoint, std::string> parse_endpoint(std::string_view text);
+/// When listening, port 0 lets the system choose one.
+using Endpoint = values::Address;
 
 /// True if the host is an IP address, not a name.
 [[nodiscard]] bool is_address(const Endpoint& endpoint);

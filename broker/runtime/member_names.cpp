@@ -30,8 +30,7 @@ constexpr std::chrono::microseconds kLongestLookupPause{50'000};
   const std::scoped_lock lock(mutex);
   std::erase_if(in_flight, [](const auto& each) { return has_result(each.second); });
   if (const auto known = in_flight.find(member.text()); known != in_flight.end()) { return known->second; }
-  return in_flight.emplace(member.text(), outgoing::begin_lookup({.host = member.host, .port = member.port}))
-      .first->second;
+  return in_flight.emplace(member.text(), outgoing::begin_lookup(member)).first->second;
 }
 
 }  // namespace

@@ -9,12 +9,6 @@ namespace {
 
 constexpr std::string_view kSchemeEnd = "://";
 
-/// Brackets enclose the colons of an IPv6 address.
-bool names_port(std::string_view host) {
-  const std::size_t colon = host.rfind(':');
-  return colon != std::string_view::npos && !host.substr(colon).contains(']');
-}
-
 }  // namespace
 
 std::string WebAddress::text() const {
@@ -25,7 +19,7 @@ std::expected<WebAddress, std::string> parse_web_address(std::string_view text) 
   const std::string_view given = values::bare(text);
   const std::size_t scheme_end = given.find(kSchemeEnd);
   if (scheme_end == std::string_view::npos) {
-    auto endpoint = parse_endpoint(given);
+    auto endpoint = values::parse_address(given);
     if (!endpoint) { return std::unexpected(std::move(endpoint.error())); }
     return WebAddress{.endpoint = *std::move(endpoint)};
   }
@@ -33,8 +27,8 @@ std::expected<WebAddress, std::string> parse_web_address(std::string_view text) 
   const Scheme scheme = name == "https" ? Scheme::https : Scheme::http;
   std::string host(given.substr(scheme_end + kSchemeEnd.size()));
   if (host.ends_with('/')) { host.pop_back(); }
-  if (!names_port(host)) { host += scheme == Scheme::https ? ":443" : ":80"; }
-  auto endpoint = parse_endpoint(host);
+  const std::uint16_t default_port = scheme == Scheme::https ? values::kHttpsPort : values::kHttpPort;
+  auto endpoint = values::parse_address(values::with_default_port(host, default_port));
   if (!endpoint || (name != "http" && name != "https")) {
     return std::unexpected(values::quoted(text) +
                            " is not the address of a port, such as host:7400 or https://host:7400");

@@ -12,13 +12,6 @@ namespace {
 constexpr std::string_view kSecureScheme = "https://";
 constexpr std::string_view kPlainScheme = "http://";
 
-/// Adds the port that a URL without one means.
-std::string with_port(const std::string& address, const char* port) {
-  const std::size_t colon = address.rfind(':');
-  const bool has_port = colon != std::string::npos && address.find(']', colon) == std::string::npos;
-  return has_port ? address : address + ':' + port;
-}
-
 /// Removes the path from `url` and returns it, without slashes at its end.
 std::string take_path(std::string& url) {
   const std::size_t scheme_end = url.find("://");
@@ -32,7 +25,7 @@ std::string take_path(std::string& url) {
 }  // namespace
 
 std::string Endpoint::address() const {
-  return values::show_address({.host = host, .port = port});
+  return values::Address{.host = host, .port = port}.text();
 }
 
 std::string Endpoint::text() const {
@@ -49,9 +42,9 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
                    values::quoted(text) + ": a server's path is percent-encoded and has no query, such as /weir");
   }
   if (is_tls) {
-    plain = with_port(plain.substr(kSecureScheme.size()), "443");
+    plain = values::with_default_port(plain.substr(kSecureScheme.size()), values::kHttpsPort);
   } else if (!path.empty() && values::lower(plain).starts_with(kPlainScheme)) {
-    plain = with_port(plain.substr(kPlainScheme.size()), "80");
+    plain = values::with_default_port(plain.substr(kPlainScheme.size()), values::kHttpPort);
   }
   auto address = values::parse_address(plain);
   if (is_tls && (!address || plain.contains("://"))) {

@@ -446,11 +446,11 @@ TEST(Config, AFileWithoutATokenIsRefusedAndNotRepeated) {
 }
 
 TEST(Endpoint, ParsesHostsAddressesAndBrackets) {
-  EXPECT_EQ(parse_endpoint("h.example:1"), (Endpoint{"h.example", 1}));
-  EXPECT_EQ(parse_endpoint("[::1]:7400"), (Endpoint{"::1", 7400}));
+  EXPECT_EQ(values::parse_address("h.example:1"), (Endpoint{"h.example", 1}));
+  EXPECT_EQ(values::parse_address("[::1]:7400"), (Endpoint{"::1", 7400}));
   EXPECT_EQ((Endpoint{"::1", 7400}).text(), "[::1]:7400");
   for (const char* wrong : {"", ":", ":1", "h", "h:", "h:x", "h:-1", "h:65536", "::1:7400", "a b:1", "[]:1"}) {
-    EXPECT_FALSE(parse_endpoint(wrong)) << wrong;
+    EXPECT_FALSE(values::parse_address(wrong)) << wrong;
   }
 }
 

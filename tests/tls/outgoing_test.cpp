@@ -13,8 +13,8 @@ using Tcp = boost::asio::ip::tcp;
 TEST(Outgoing, ReadsUrls) {
   const values::Url url = values::parse_url("HTTPS://[::1]?a=b#part").value();
   EXPECT_TRUE(url.is_tls);
-  EXPECT_EQ(show_address(url.server) + ' ' + url.authority + ' ' + url.target, "[::1]:443 [::1] /?a=b");
-  EXPECT_EQ(show_address(values::parse_url("http://localhost/a").value().server), "localhost:80");
+  EXPECT_EQ(url.server.text() + ' ' + url.authority + ' ' + url.target, "[::1]:443 [::1] /?a=b");
+  EXPECT_EQ(values::parse_url("http://localhost/a").value().server.text(), "localhost:80");
   for (const char* text : {"", "localhost/a", "ftp://localhost", "http://", "http://:80", "http://u:p@localhost",
                            "http://localhost:0", "http://localhost/a b", "http://localhost/a\r\nb"}) {
     EXPECT_FALSE(values::parse_url(text)) << text;

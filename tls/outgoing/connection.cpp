@@ -65,7 +65,7 @@ Connection::~Connection() {
 
 Result<void> Connection::open(NameLookup& lookup, const Timer& timer) {
   if (auto connected = connect(lookup, timer); !connected) {
-    if (server_.proxy) { connected.error().text.insert(0, "proxy " + show_address(server_.proxy->address) + ": "); }
+    if (server_.proxy) { connected.error().text.insert(0, "proxy " + server_.proxy->address.text() + ": "); }
     return connected;
   }
   if (!server_.trust) { return {}; }
@@ -89,7 +89,7 @@ Result<void> Connection::connect(NameLookup& lookup, const Timer& timer) {
 }
 
 Result<void> Connection::open_tunnel() {
-  const std::string to = show_address(server_.address);
+  const std::string to = server_.address.text();
   auto code = stream_.write("CONNECT " + to + " HTTP/1.1\r\nHost: " + to + "\r\nUser-Agent: weir\r\n" +
                             proxy_header(*server_.proxy) + "\r\n");
   if (!code) { code = read_head("CONNECT"); }

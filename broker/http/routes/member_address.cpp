@@ -14,7 +14,7 @@ bool is_this_machine(const Endpoint& endpoint) {
 /// The member's port as this node can dial it; nullopt if it is unknown, or on another machine's loopback.
 std::optional<WebAddress> listening_address(const MemberStatus& member) {
   auto listening = parse_web_address(member.http_listen);
-  const auto raft = parse_endpoint(member.raft_address);
+  const auto raft = values::parse_address(member.raft_address);
   if (!listening || !raft) { return std::nullopt; }
   if (is_wildcard(listening->endpoint)) { listening->endpoint.host = raft->host; }
   if (is_this_machine(listening->endpoint) && !is_this_machine(*raft)) { return std::nullopt; }

@@ -72,7 +72,7 @@ struct Cluster {
   for (const MemberStatus& member : status.members) {
     const bool leads = member.name == status.leader;
     has_leader = has_leader || (leads && member.connected.value_or(true));
-    const auto address = parse_endpoint(member.kafka_address);
+    const auto address = values::parse_address(member.kafka_address);
     if (!address) { continue; }
     cluster.brokers.push_back({broker_id(member), address->host, address->port});
     if (leads) { cluster.coordinator = cluster.brokers.back(); }
