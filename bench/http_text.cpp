@@ -12,10 +12,8 @@ namespace weir::bench {
 
 namespace {
 
-constexpr std::string_view kHeadEnd = "\r\n\r\n";
 /// More than any head weir sends.
 constexpr std::size_t kHeadBytesMax = std::size_t{64} << 10U;
-constexpr std::size_t kMask = 0x80;
 
 bool is_in_any_case(std::string_view text, std::string_view lower) {
   return std::ranges::equal(text, lower, {},
@@ -64,12 +62,12 @@ std::uint64_t big_endian(std::string_view bytes) {
 }  // namespace
 
 std::expected<std::optional<HttpHead>, std::string> parse_head(std::string_view in) {
-  const auto end = in.find(kHeadEnd);
+  const auto end = in.find(kEndOfHead);
   if (end == std::string_view::npos) {
     if (in.size() > kHeadBytesMax) { return std::unexpected("the head of the server's answer is too long"); }
     return std::nullopt;
   }
-  HttpHead head{.status = 0, .size = end + kHeadEnd.size(), .content_length = std::nullopt};
+  HttpHead head{.status = 0, .size = end + kEndOfHead.size(), .content_length = std::nullopt};
   if (!in.starts_with("HTTP/1.1 ")) { return std::unexpected("the server does not speak HTTP/1.1"); }
   std::from_chars(in.data() + 9, in.data() + 12, head.status);
   for (std::size_t begin = in.find("\r\n") + 2; begin < end;) {
@@ -105,39 +103,9 @@ Taken take_upgrade(std::string_view in) {
   return (*head)->size;
 }
 
-void append_frame(std::string& out, Opcode opcode, std::string_view payload) {
-  constexpr std::size_t kShort = 125;
-  constexpr std::size_t kMedium = 65'535;
-  out += static_cast<char>(0x80U | static_cast<unsigned>(opcode));
-  unsigned length_bytes = 0;
-  if (payload.size() <= kShort) {
-    out += static_cast<char>(kMask | payload.size());
-  } else {
-    length_bytes = payload.size() <= kMedium ? 2 : 8;
-    out += static_cast<char>(kMask | (length_bytes == 2 ? 126U : 127U));
-  }
-  for (unsigned i = length_bytes; i > 0; --i) { out += static_cast<char>((payload.size() >> (8U * (i - 1))) & 0xffU); }
-  out.append(4, '\0');
-  out += payload;
-}
-
-std::expected<std::optional<WsFrame>, std::string> parse_frame(std::string_view in) {
-  if (in.size() < 2) { return std::nullopt; }
-  const auto first = static_cast<unsigned char>(in[0]);
-  const auto second = static_cast<unsigned char>(in[1]);
-  if ((first & 0xf0U) != 0x80U || (second & kMask) != 0) { return std::unexpected("a frame that weir never sends"); }
-  const std::size_t length_bytes = second < 126 ? 0 : (second == 126 ? 2 : 8);
-  if (in.size() < 2 + length_bytes) { return std::nullopt; }
-  const std::uint64_t length = length_bytes == 0 ? second : big_endian(in.substr(2, length_bytes));
-  const std::size_t header = 2 + length_bytes;
-  if (length > in.size() - header) { return std::nullopt; }
-  const auto size = static_cast<std::size_t>(length);
-  return WsFrame{static_cast<Opcode>(first & 0x0fU), in.substr(header, size), header + size};
-}
-
 std::expected<bool, std::string> take_control(const WsFrame& frame, std::string& reply, bool& is_ending) {
   if (frame.opcode == Opcode::ping) {
-    append_frame(reply, Opcode::pong, frame.payload);
+    append_frame(reply, Sender::client, Opcode::pong, frame.payload);
     return true;
   }
   if (frame.opcode == Opcode::close) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "bench/frames.hpp"
 #include "bench/protocol.hpp"
 
 namespace weir::bench {
@@ -34,19 +35,6 @@ struct ServerText {
 /// Accepts a 101; any other status is an error that names it.
 [[nodiscard]] Taken take_upgrade(std::string_view in);
 
-enum class Opcode : std::uint8_t { text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
-/// Appends a client's frame. It is masked with zeros, which RFC 6455 allows: that costs this program nothing, and the
-/// broker the same as any mask.
-void append_frame(std::string& out, Opcode opcode, std::string_view payload);
-
-struct WsFrame {
-  Opcode opcode = Opcode::text;
-  std::string_view payload;
-  std::size_t size = 0;  ///< with its header
-};
-/// Returns nullopt if more bytes are needed. Fragments and masked frames are errors: weir sends neither.
-[[nodiscard]] std::expected<std::optional<WsFrame>, std::string> parse_frame(std::string_view in);
-
 /// Answers a ping; a close is an error. Sets `is_ending` at a goaway, and at a close that blames no mistake of the
 /// client. Returns false if the frame is for the caller.
 [[nodiscard]] std::expected<bool, std::string> take_control(const WsFrame& frame, std::string& reply, bool& is_ending);
@@ -55,17 +43,15 @@ struct WsFrame {
 /// std::expected<void, std::string>.
 template <class Hear>
 [[nodiscard]] Taken take_frames(std::string_view in, std::string& reply, bool& is_ending, const Hear& hear) {
-  std::size_t consumed = 0;
-  while (true) {
-    const auto frame = parse_frame(in.substr(consumed));
-    if (!frame) { return std::unexpected(frame.error()); }
-    if (!*frame) { return consumed; }
-    consumed += (*frame)->size;
-    const auto control = take_control(**frame, reply, is_ending);
+  std::string_view rest = in;
+  while (const auto frame = take_frame(rest)) {
+    if (!frame->is_final || !frame->is_plain) { return std::unexpected("a frame that weir never sends"); }
+    const auto control = take_control(*frame, reply, is_ending);
     if (!control) { return std::unexpected(control.error()); }
     if (*control) { continue; }
-    if (auto heard = hear(**frame); !heard) { return std::unexpected(std::move(heard.error())); }
+    if (auto heard = hear(*frame); !heard) { return std::unexpected(std::move(heard.error())); }
   }
+  return in.size() - rest.size();
 }
 
 /// Returns the number after the first `name`; nothing if there is none.

@@ -31,7 +31,7 @@ class BinPublish final : public PublishProtocol {
     message_.clear();
     // Within the limits that the command line keeps, a request can always be built.
     if (const auto request = builder.finish()) { wire::append_publish(message_, rid, 0, *request); }
-    append_frame(out, Opcode::binary, message_);
+    append_frame(out, Sender::client, Opcode::binary, message_);
   }
   [[nodiscard]] Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) override;
   [[nodiscard]] std::size_t outstanding_max() const override { return 4096; }
@@ -76,7 +76,7 @@ class BinRead final : public ReadProtocol {
  public:
   BinRead(const ServerText& server, const std::string& topic, std::string_view from)
       : opening_(upgrade_request(server, kBinProtocol)) {
-    append_frame(subscribe_, Opcode::text, subscribe_frame(topic, from, kBinCredit));
+    append_frame(subscribe_, Sender::client, Opcode::text, subscribe_frame(topic, from, kBinCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
@@ -125,7 +125,7 @@ Taken BinRead::take(std::string_view in, const Heard& heard, std::string& reply)
   auto taken = take_frames(in, reply, state_.is_ending, [&](const WsFrame& frame) { return hear(frame, heard); });
   move_cursor();
   if (taken && uncredited_ >= kBinCredit / 4) {
-    append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
+    append_frame(reply, Sender::client, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
   }
   return taken;
 }

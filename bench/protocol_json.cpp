@@ -27,7 +27,7 @@ class JsonPublish final : public PublishProtocol {
     fmt::format_to(std::back_inserter(frame_), R"({{"op":"pub","rid":{},"topic":"{}",)", rid, topics_->next());
     append_members(frame_, events.front());
     frame_ += '}';
-    append_frame(out, Opcode::text, frame_);
+    append_frame(out, Sender::client, Opcode::text, frame_);
   }
   [[nodiscard]] Taken take(std::string_view in, std::vector<Answer>& answers, std::string& reply) override;
   [[nodiscard]] std::size_t outstanding_max() const override { return 4096; }
@@ -64,7 +64,7 @@ class JsonRead final : public ReadProtocol {
  public:
   JsonRead(const ServerText& server, const std::string& topic, std::string_view from)
       : opening_(upgrade_request(server, kJsonProtocol)) {
-    append_frame(subscribe_, Opcode::text, subscribe_frame(topic, from, kJsonCredit));
+    append_frame(subscribe_, Sender::client, Opcode::text, subscribe_frame(topic, from, kJsonCredit));
   }
 
   [[nodiscard]] std::string opening() const override { return opening_; }
@@ -90,7 +90,7 @@ Taken JsonRead::take(std::string_view in, const Heard& heard, std::string& reply
     last = frame.payload;
     heard.event(payload_of(frame.payload));
     if (++uncredited_ >= kJsonCredit / 2) {
-      append_frame(reply, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
+      append_frame(reply, Sender::client, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
     }
     return {};
   });

@@ -115,7 +115,7 @@ std::size_t Connection::parse_statuses(std::string_view input) {
 }
 
 // §5.4: control frames may come between the fragments of a message.
-void Connection::handle(const Frame& frame) {
+void Connection::handle(const WsFrame& frame) {
   if (frame.opcode == Opcode::pong) { return; }
   if (frame.opcode == Opcode::ping) {
     append_frame(socket_->output(), Sender::client, Opcode::pong, frame.payload);

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "bench/live/frames.hpp"
+#include "bench/frames.hpp"
 #include "bench/live/socket.hpp"
 #include "bench/live/workload.hpp"
 
@@ -77,7 +77,7 @@ class Connection {
   [[nodiscard]] std::size_t parse(std::string_view input);
   [[nodiscard]] std::size_t parse_upgrade(std::string_view input);
   [[nodiscard]] std::size_t parse_statuses(std::string_view input);
-  void handle(const Frame& frame);
+  void handle(const WsFrame& frame);
 
   const Target& target_;
   Listener& listener_;

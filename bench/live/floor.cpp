@@ -7,7 +7,7 @@
 #include <deque>
 #include <vector>
 
-#include "bench/live/frames.hpp"
+#include "bench/frames.hpp"
 #include "bench/live/socket.hpp"
 #include "bench/live/workload.hpp"
 

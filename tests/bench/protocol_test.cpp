@@ -136,7 +136,7 @@ TEST(BenchWebSocket, PingsAreAnsweredAndTheEndIsNoticed) {
 
 TEST(BenchWebSocket, LongFramesSayTheirLength) {
   std::string out;
-  append_frame(out, Opcode::binary, std::string(70'000, 'x'));
+  append_frame(out, Sender::client, Opcode::binary, std::string(70'000, 'x'));
   ASSERT_EQ(out.size(), 70'000U + 14);
   EXPECT_EQ(out.substr(0, 10), std::string("\x82\xff\0\0\0\0\0\x01\x11\x70", 10));
 }
