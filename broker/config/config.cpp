@@ -371,6 +371,9 @@ std::expected<LoadedConfig, std::string> load_config(const ConfigSources& source
     return std::unexpected(checked.error());
   }
   for (std::string& remark : remarks_on(sources)) { loaded.config.remarks.push_back(std::move(remark)); }
+  if (std::string remark = tls::remark_on(loaded.config.member_files); !remark.empty()) {
+    loaded.config.remarks.push_back(std::move(remark));
+  }
   for (const Setting& setting : settings()) {
     const std::string key(setting.key);
     loaded.settings.push_back({key, setting.show(loaded.config), origins.at(key)});

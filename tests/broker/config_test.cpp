@@ -436,6 +436,15 @@ TEST(Config, TheTokenOfAnAdminComesFromAFile) {
   EXPECT_THAT(load({}, {{"WEIR_ADMIN_TOKEN_FILE", file.path()}})->config.remarks, ElementsAre(HasSubstr("chmod 600")));
 }
 
+TEST(Config, AClusterSecretThatEverybodyMayReadGetsAWarning) {
+  const TomlFile file(std::string(43, 'x') + "=\n");
+  std::filesystem::permissions(file.path(), std::filesystem::perms(0600));
+  EXPECT_THAT(load({{"raft-secret-file", file.path()}}).value().config.remarks, ElementsAre());
+  std::filesystem::permissions(file.path(), std::filesystem::perms(0644));
+  EXPECT_THAT(load({{"raft-secret-file", file.path()}}).value().config.remarks,
+              ElementsAre(HasSubstr("chmod 600 " + file.path())));
+}
+
 TEST(Config, AFileWithoutATokenIsRefusedAndNotRepeated) {
   const TomlFile file("weir_root_short-secret\n");
   EXPECT_THAT(error_of({{"admin-token-file", file.path()}}),
