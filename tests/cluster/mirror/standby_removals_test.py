@@ -84,6 +84,19 @@ class Standby(TwoClusters):
         self.send("DELETE", "topics/gone")
         self.fails(1, "--skip-gaps", "*", self.source, self.target, "--standby")
 
+    def test_a_removed_event_is_no_gap_and_one_that_was_copied_is_removed_at_the_target(self):
+        self.publish("chat", [{"id": name, "key": name, "data": name} for name in "abcd"])
+        for key in "bd":
+            self.assertEqual(self.send("DELETE", f"events/chat?key={key}").json()["removed"], 1)
+        self.assertEqual(self.once("chat", "--standby", "--removals")["copied"], 2)
+        self.assertEqual(self.send("DELETE", "events/chat?key=a").json()["removed"], 1)
+        self.once("chat", "--standby", "--removals")
+        self.assertEqual(self.data_at_target("chat"), list("ac"))
+        self.assertEqual(self.send("DELETE", "events/chat?key=a", cluster=self.target).json()["removed"], 1)
+        self.publish("chat", [{"id": "e", "data": "e"}])
+        self.once("chat", "--standby", "--removals")
+        self.assertEqual(self.data_at_target("chat"), list("ce"))
+
     def test_removals_spare_what_the_source_never_had(self):
         for topic in ("removed", "reused", "stays"):
             self.publish(topic, [{"data": "old"}])
