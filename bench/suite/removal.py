@@ -12,7 +12,8 @@ from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn,
 from .testbed import CPU, NO_PACKS, RATE, Testbed, ask
 
 SHORT, REMOVALS, PAGES, BATCH = 1000, 200, 200, 1000
-REMOVAL, PAGE, PUBLISHING = ("a removal, µs", "a page of another topic, µs", f"publishing, {RATE}")
+NEARBY, SPREAD = "a removal nearby, µs", "anywhere, µs"
+PAGE, PUBLISHING = "a page of another topic, µs", f"publishing, {RATE}"
 WITHOUT, WITH = "none", "waiting"
 FAST_DISK = {"WEIR_DURABILITY": "os"}
 
@@ -29,11 +30,16 @@ def by_offset(events: int, packing: dict[str, str], trial: Trial) -> Figures:
         bed.fill(events, "--protocol bin --batch 100 --in-flight 1000 --no-ids --topic chat --payload 16")
         if packing is PACK_SOON:
             wait_until_packed(node, events, trial.options.seconds)
-        offsets = range(0, events, events // REMOVALS)
-        took = [microseconds(node, "DELETE", f"/v1/events/chat?offset={offset}") for offset in offsets]
-        if node.metrics()["weir_removed_events"] != len(offsets):
+        middle = (events - SHORT) // 2
+        nearby = range(middle + 1, middle + SHORT, SHORT // REMOVALS)
+        spread = range(0, events, events // REMOVALS)
+        figures = {
+            name: median(microseconds(node, "DELETE", f"/v1/events/chat?offset={offset}") for offset in offsets)
+            for name, offsets in ((NEARBY, nearby), (SPREAD, spread))
+        }
+        if node.metrics()["weir_removed_events"] != len({*nearby, *spread}):
             raise Failed("not all events were removed")
-        return {REMOVAL: median(took)}
+        return figures
 
 
 def write_chat(node: Broker, events: int) -> None:
@@ -72,8 +78,8 @@ def tables(options: Namespace) -> list[Table]:
 
     others = [Step([WITHOUT, WITH], beside)]
     return [
-        Table("log", "events in the log", sizes(NO_PACKS), relative=[REMOVAL]),
-        Table("packs", "events in packs", sizes(PACK_SOON), relative=[REMOVAL]),
+        Table("log", "events in the log", sizes(NO_PACKS), relative=[NEARBY, SPREAD]),
+        Table("packs", "events in packs", sizes(PACK_SOON), relative=[NEARBY, SPREAD]),
         Table("others", f"{options.waiting:,} removals", others, relative=[PAGE, PUBLISHING, CPU], upright=True),
     ]
 
