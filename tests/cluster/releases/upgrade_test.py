@@ -19,6 +19,7 @@ from broker_client import BrokerClient, Unreachable
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from packing import PACK_SOON, wait_until_packed
 from releases import highest_level, needs_release, released
+from secrets_in_output import new_token
 from upgrading import level_of, level_of_the_release, replace
 from websocket_client import WebSocket
 from workload import Publisher, Subscriber, check_stored_once, publish_numbered
@@ -256,6 +257,33 @@ class Upgrade(unittest.TestCase):
             after = ask("GET", "/v1/events/**?consistency=linear").lines()
             self.assertEqual(after, before)
             use("rolled-back")
+            cluster.check_nobody_fell_over()
+
+    def test_the_key_of_a_batch_with_a_token_holds_on_members_of_both_releases(self):
+        """Such a batch names its sender at every level, in columns that the release does not know."""
+        with Cluster(3, start=False) as cluster:
+            admin = new_token("admin")
+            for broker in cluster:
+                broker.give_secrets({"--admin-token-file": admin})
+                broker.extra += ["--digest-every-entries", "2"]
+            cluster.show_token(admin)
+            cluster["n1"].weir = released()
+            cluster.start_all()
+            level_of_the_release(cluster)
+
+            def send(broker, key):
+                body = json.dumps({"publish": [{"topic": topic, "data": key} for topic in ("orders", "stock")]})
+                headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+                return broker.client.request("POST", "/v1/batch", body, headers).status
+
+            for leader in (cluster["n1"], cluster["n2"]):
+                cluster.make_leader(leader)
+                for first in cluster:
+                    key = f"{leader.name}-{first.name}"
+                    self.assertEqual([send(broker, key) for broker in (first, *cluster)], [201, 200, 200, 200], key)
+            verified = leader.client.request("POST", "/v1/cluster/verify?timeout=10s").json()
+            self.assertEqual(sorted(verified["agree"]), ["n1", "n2", "n3"], verified)
+            self.assertEqual(len(leader.client.events("orders")), 6)
             cluster.check_nobody_fell_over()
 
     def test_the_release_takes_a_snapshot_whose_old_checkpoints_have_no_state(self):
