@@ -29,6 +29,13 @@ std::size_t apart_count() {
 
 /// What a client notices within a second, such as the end of its token, must be checked more often than that.
 constexpr std::uint32_t kTickMsMax = 500;
+/// Checking 10,000 clients takes milliseconds, for which no event should wait. So a tick takes several turns.
+constexpr std::size_t kTickTurnsMax = 32;
+constexpr std::size_t kTickedPerTurnMin = 128;
+/// Between these, the thread sleeps: the core may be waiting for its processor.
+constexpr std::chrono::milliseconds kTickPause{1};
+/// If other turns hold a tick up for this long, it checks the rest at once.
+constexpr std::chrono::milliseconds kTickSpreadMax{50};
 
 /// How often deadlines are checked: after a quarter of the shortest time limit.
 std::chrono::milliseconds tick_interval(const HttpLimits& limits) {
@@ -99,17 +106,30 @@ void NetThread::arm() {
   ticking_ = true;
   ticker_.expires_after(tick_interval(limits()));
   ticker_.async_wait([weak = weak_from_this()](boost::system::error_code) {
-    const auto self = weak.lock();
-    if (!self) { return; }
-    // A tick may destroy its own client but no other, so the copied pointers stay valid.
-    const std::vector<Client*> clients(self->clients_.begin(), self->clients_.end());
-    const auto now = SteadyClock::now();
-    for (Client* const client : clients) { client->tick(now); }
-    for (const auto& task : self->tick_tasks_) { task(); }
-    self->server_->rates.forget_idle(now);
-    self->ticking_ = false;
-    if (!self->clients_.empty()) { self->arm(); }
+    if (const auto self = weak.lock()) { self->tick_from(nullptr, SteadyClock::now()); }
   });
+}
+
+void NetThread::tick_from(Client* first, SteadyClock::time_point begun) {
+  const auto now = SteadyClock::now();
+  const bool is_late = first != nullptr && now - begun >= kTickSpreadMax;
+  const std::size_t count_max =
+      is_late ? clients_.size() : std::max(kTickedPerTurnMin, 1 + (clients_.size() / kTickTurnsMax));
+  auto next = clients_.lower_bound(first);
+  for (std::size_t count = 0; next != clients_.end() && count < count_max; ++count) {
+    (*next++)->tick(now);  // may destroy this client, but no other
+  }
+  if (next != clients_.end()) {
+    ticker_.expires_after(kTickPause);
+    ticker_.async_wait([weak = weak_from_this(), rest = *next, begun](boost::system::error_code) {
+      if (const auto self = weak.lock()) { self->tick_from(rest, begun); }
+    });
+    return;
+  }
+  for (const auto& task : tick_tasks_) { task(); }
+  server_->rates.forget_idle(now);
+  ticking_ = false;
+  if (!clients_.empty()) { arm(); }
 }
 
 std::shared_ptr<const NodeStatus> NetThread::known_status() const {

@@ -11,8 +11,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
-#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -94,7 +94,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   void add(Client* client);
   /// Called by the client's destructor.
   void remove(Client* client);
-  [[nodiscard]] const std::unordered_set<Client*>& clients() const { return clients_; }
+  [[nodiscard]] const std::set<Client*>& clients() const { return clients_; }
   /// Runs `task` after each tick of the clients.
   void on_tick(std::function<void()> task) { tick_tasks_.push_back(std::move(task)); }
 
@@ -136,6 +136,8 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
 
  private:
   void arm();
+  /// One turn of the tick that has `begun`: for some clients from `first` on, which may have ended.
+  void tick_from(Client* first, SteadyClock::time_point begun);
   /// Tells all present clients to leave, within this time.
   void begin_leaving(Destinations to, std::chrono::milliseconds within);
   void tell_next_leavers();
@@ -146,7 +148,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   std::shared_ptr<ServiceState> server_;
   HttpLimits limits_;
   std::shared_ptr<PublishLane> lane_;
-  std::unordered_set<Client*> clients_;
+  std::set<Client*> clients_;  ///< in order, so that a tick can go on where its last turn ended
   std::shared_ptr<LiveLane> live_;
   std::shared_ptr<ReadTurns> turns_;
   Credentials credentials_;
@@ -161,7 +163,7 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   SteadyClock::time_point status_at_;
   bool draining_ = false;
   Departures departures_;
-  std::unordered_set<Client*> leaving_;  ///< of clients_; not told yet
+  std::set<Client*> leaving_;  ///< of clients_; not told yet
   std::size_t leavers_per_step_ = 0;
   boost::asio::steady_timer leaving_timer_;
   std::move_only_function<void()> empty_;
