@@ -21,6 +21,7 @@
 #include "broker/app/node_scrub.hpp"
 #include "broker/app/own_durability.hpp"
 #include "broker/app/restored_packs.hpp"
+#include "broker/app/thread_policy.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
 #include "broker/process/crash_report.hpp"
@@ -69,6 +70,7 @@ struct Core {
 
   /// Returns when the context is stopped.
   void run() {
+    const ThreadPolicy patient(SCHED_BATCH);
     times.run(context, [this] { turn_end.run(); });
   }
 };

@@ -64,8 +64,17 @@ LanePool::~LanePool() {
   keep_.reset();
 }
 
+std::shared_ptr<ThreadPolicy> LanePool::let_core_preempt() {
+  auto preempting = preempting_.lock();
+  if (!preempting) { preempting_ = preempting = std::make_shared<ThreadPolicy>(SCHED_OTHER); }
+  return preempting;
+}
+
 void LanePool::work(Disk::Step step, std::move_only_function<void()> done) {
   ++jobs_;
+  if (priority_ == Priority::low) {
+    done = [preempting = let_core_preempt(), then = std::move(done)]() mutable { then(); };
+  }
   boost::asio::post(context_, [this, step = std::move(step), done = std::move(done)]() mutable {
     if (priority_ == Priority::low) { choose_slice(jobs_); }
     while (!is_closed_ && !step(store_)) {}

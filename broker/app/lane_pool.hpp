@@ -9,9 +9,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <thread>
 #include <vector>
 
+#include "broker/app/thread_policy.hpp"
 #include "broker/core/ports/ports.hpp"
 
 namespace weir::broker {
@@ -33,9 +35,13 @@ class LanePool {
   void close() { is_closed_ = true; }
 
  private:
+  /// Lets the core preempt other threads, for as long as somebody holds the result.
+  [[nodiscard]] std::shared_ptr<ThreadPolicy> let_core_preempt();
+
   Priority priority_;
   const storage::LogStore& store_;
   boost::asio::any_io_executor core_;
+  std::weak_ptr<ThreadPolicy> preempting_;  ///< held by each job of low priority
   std::atomic<bool> is_closed_ = false;
   std::atomic<std::size_t> jobs_ = 0;  ///< running or waiting
   boost::asio::io_context context_;

@@ -1,4 +1,5 @@
 #include "broker/app/disk_thread.hpp"
+#include "broker/app/thread_policy.hpp"
 #include "tests/sim/memory_id_run.hpp"
 
 #include <gmock/gmock.h>
@@ -505,6 +506,20 @@ TEST_F(DiskThreadTest, OnlyALoneDraftRunsInShortTimeSlices) {
   lane_gate_.release();
   run_until([this] { return done_.size() == 2; });
   EXPECT_LT(slice_of_a_draft(), usual_ns);
+}
+
+TEST_F(DiskThreadTest, TheCorePreemptsOthersWhileAnyDraftIsUnderWay) {
+  const ThreadPolicy patient(SCHED_BATCH);
+  if (::sched_getscheduler(0) != SCHED_BATCH) { GTEST_SKIP() << "no thread may choose its policy here"; }
+  std::string steps;
+  hold(Lane::drafting);
+  EXPECT_EQ(::sched_getscheduler(0), SCHED_OTHER);
+  work(Lane::drafting, 'd', 1, steps);
+  run_until([this] { return done_.size() == 1; });
+  EXPECT_EQ(::sched_getscheduler(0), SCHED_OTHER);
+  lane_gate_.release();
+  run_until([this] { return done_.size() == 2; });
+  EXPECT_EQ(::sched_getscheduler(0), SCHED_BATCH);
 }
 
 TEST_F(DiskThreadTest, StopWaitsForTheStepInProgressAndEndsAllOtherWorkOnPacks) {

@@ -25,11 +25,11 @@ TOPIC = "orders/new"
 
 class Scheduling(unittest.TestCase):
     @skips.unless(os.sched_getscheduler(0) == os.SCHED_OTHER, "the broker would inherit another policy")
-    def test_only_the_threads_of_every_commit_preempt_others(self):
+    def test_without_packing_only_the_disk_thread_preempts_others(self):
         with Cluster(1) as cluster:
             pid = cluster.wait_for_leader().process.pid
-            wanted = {"main": os.SCHED_OTHER, "weir-disk": os.SCHED_OTHER}
-            wanted |= dict.fromkeys(("weir-net", "weir-pack", "weir-shelve"), os.SCHED_BATCH)
+            wanted = {"weir-disk": os.SCHED_OTHER}
+            wanted |= dict.fromkeys(("main", "weir-net", "weir-pack", "weir-shelve"), os.SCHED_BATCH)
 
             def policies():
                 found = {"main": os.sched_getscheduler(pid)}
