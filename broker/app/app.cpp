@@ -21,7 +21,7 @@
 #include "broker/app/node_scrub.hpp"
 #include "broker/app/own_durability.hpp"
 #include "broker/app/restored_packs.hpp"
-#include "broker/app/thread_policy.hpp"
+#include "broker/app/strands.hpp"
 #include "broker/app/ticker.hpp"
 #include "broker/config/encryption_files.hpp"
 #include "broker/process/crash_report.hpp"
@@ -31,8 +31,6 @@
 #include "broker/process/process_memory.hpp"
 #include "broker/process/process_signals.hpp"
 #include "broker/runtime/clock.hpp"
-#include "broker/runtime/turn_end.hpp"
-#include "broker/runtime/turn_times.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/runtime/web_address.hpp"
 #include "broker/s3/s3_client.hpp"
@@ -53,27 +51,6 @@ constexpr std::chrono::milliseconds kStopTimeout{9'000};
 constexpr std::uint32_t kHttpStopTimeoutMs = 3'000;
 /// How often memory use is checked. Much less can be allocated in between than is kept free.
 constexpr std::chrono::milliseconds kMemoryPause{100};
-
-/// One net thread and its io_context, which runs until it is stopped.
-struct Net {
-  asio::io_context context{1};
-  asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(context);
-  std::jthread thread;
-};
-
-/// The core strand: the main thread, the only one that runs this context. The peer port runs on it too, so a member's
-/// message wakes no second thread. Most are small, and cost less than a wake-up to check and send.
-struct Core {
-  asio::io_context context{1};
-  TurnTimes times;
-  TurnEnd turn_end;
-
-  /// Returns when the context is stopped.
-  void run() {
-    const ThreadPolicy patient(SCHED_BATCH);
-    times.run(context, [this] { turn_end.run(); });
-  }
-};
 
 [[noreturn]] void fail_start(const storage::Error& error) {
   if (is_usage(error)) { throw std::runtime_error(error.text); }
@@ -124,8 +101,8 @@ class App {
   NodeLog node_log_;
   SystemClock clock_;
   /// Above the core: pending client requests are in the core's queue, with their timers and coroutine frames.
-  std::vector<std::unique_ptr<Net>> nets_;
-  Core core_;
+  std::vector<std::unique_ptr<NetStrand>> nets_;
+  CoreStrand core_;
   std::unique_ptr<storage::LmdbLogStore> store_;
   std::unique_ptr<DiskThread> disk_;
   std::shared_ptr<MemberCredential> member_credential_;
@@ -308,7 +285,7 @@ void App::open_client_ports(std::shared_ptr<Certificates> certificates,
   std::vector<asio::io_context*> contexts;
   contexts.reserve(config_.net_threads);
   for (std::uint32_t i = 0; i < config_.net_threads; ++i) {
-    contexts.push_back(&nets_.emplace_back(std::make_unique<Net>())->context);
+    contexts.push_back(&nets_.emplace_back(std::make_unique<NetStrand>())->context);
   }
   auto gateway =
       std::make_unique<Gateway>(core_.context.get_executor(), *node_, &core_.times, core_.turn_end.for_answers());

@@ -6,9 +6,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <thread>
 #include <vector>
 
+#include "broker/service/thread/tick_turns.hpp"
 #include "tests/broker/net_thread_fixture.hpp"
 
 namespace weir::broker {
@@ -59,12 +59,11 @@ TEST_F(Ticks, ClientsMayEndBetweenTheTurns) {
   EXPECT_EQ(ticked(), before + kClients - ended);
 }
 
-TEST_F(Ticks, AThreadWithLongTurnsChecksTheRestAtOnce) {
-  const std::size_t before = ticked();
-  constexpr std::chrono::milliseconds kLongTurn{100};
-  std::this_thread::sleep_for(kLongTurn);
-  while (ticked() == before) { net.run_one(); }
-  EXPECT_EQ(ticked(), kClients);
+TEST(TickTurns, ATickThatWasHeldUpChecksTheRestAtOnce) {
+  using std::chrono::milliseconds;
+  EXPECT_EQ(ticked_in_a_turn(10'000, milliseconds(49)), 313U);
+  EXPECT_EQ(ticked_in_a_turn(10'000, milliseconds(50)), 10'000U);
+  EXPECT_GE(ticked_in_a_turn(100, milliseconds(0)), 100U);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 
 #include "broker/process/processors.hpp"
 #include "broker/runtime/wall_clock.hpp"
+#include "broker/service/thread/tick_turns.hpp"
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
@@ -29,13 +30,6 @@ std::size_t apart_count() {
 
 /// What a client notices within a second, such as the end of its token, must be checked more often than that.
 constexpr std::uint32_t kTickMsMax = 500;
-/// Checking 10,000 clients takes milliseconds, for which no event should wait. So a tick takes several turns.
-constexpr std::size_t kTickTurnsMax = 32;
-constexpr std::size_t kTickedPerTurnMin = 128;
-/// Between these, the thread sleeps: the core may be waiting for its processor.
-constexpr std::chrono::milliseconds kTickPause{1};
-/// If other turns hold a tick up for this long, it checks the rest at once.
-constexpr std::chrono::milliseconds kTickSpreadMax{50};
 
 /// How often deadlines are checked: after a quarter of the shortest time limit.
 std::chrono::milliseconds tick_interval(const HttpLimits& limits) {
@@ -112,9 +106,8 @@ void NetThread::arm() {
 
 void NetThread::tick_from(Client* first, SteadyClock::time_point begun) {
   const auto now = SteadyClock::now();
-  const bool is_late = first != nullptr && now - begun >= kTickSpreadMax;
   const std::size_t count_max =
-      is_late ? clients_.size() : std::max(kTickedPerTurnMin, 1 + (clients_.size() / kTickTurnsMax));
+      ticked_in_a_turn(clients_.size(), first == nullptr ? SteadyClock::duration{} : now - begun);
   auto next = clients_.lower_bound(first);
   for (std::size_t count = 0; next != clients_.end() && count < count_max; ++count) {
     (*next++)->tick(now);  // may destroy this client, but no other
