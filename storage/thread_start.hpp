@@ -12,7 +12,7 @@
 namespace weir::storage {
 
 /// Names the calling thread (at most 15 bytes) and blocks SIGINT and SIGTERM in it, because the main thread handles
-/// them. Like that one, it may preempt another thread when it wakes: for threads on the path of every commit.
+/// them. It may preempt another thread when it wakes: for threads on the path of every commit.
 inline void begin_urgent_thread(const char* name) {
   values::SignalStack::give_to_this_thread();
   ::pthread_setname_np(::pthread_self(), name);
