@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/consensus/clock_watch.hpp"
 #include "broker/core/node_parts.hpp"
 
 namespace weir::broker {
@@ -129,6 +130,8 @@ void Node::happened(const raft::Event& event) {
   }
   if (const raft::NodeId known = parts_->replica.raft().leader(); known != raft::kNobody) {
     parts_->log_time.leader_is(known);
+    // An unset clock refuses writes, and the leader has just told the time: that must not wait for the next tick.
+    if (parts_->log_time.status().is_unset) { watch_clock(parts_->log_time, clock_, parts_->life); }
     parts_->life.cluster_time_is(parts_->log_time.cluster_ms(clock_));
     catch_up();
   }

@@ -54,5 +54,14 @@ TEST_F(JumpingClocks, Fault017AJumpThatLastsIsFollowedAndTheNextLeaderDeletesNot
   EXPECT_EQ(script.world.checkers->verdict.violation(), "");
 }
 
+TEST_F(JumpingClocks, AFollowerWhoseClockIsUnsetTakesWritesAsSoonAsItKnowsItsLeader) {
+  SimNode& follower = script.follower();
+  follower.clock().unset();
+  script.crash_and_start(follower);
+  ASSERT_TRUE(script.run_until([&] { return follower.running() && follower.node().status().leader.has_value(); }));
+  EXPECT_EQ(follower.node().status().writes_refused, "");
+  EXPECT_NEAR(lead_ms("b"), 0, 2'000);
+}
+
 }  // namespace
 }  // namespace weir::sim
