@@ -11,6 +11,12 @@
 
 namespace weir::storage {
 
+/// `thread` is 0 for the calling one. A refusal costs speed and nothing else.
+inline void set_policy(pid_t thread, int policy) {
+  const sched_param none{};
+  static_cast<void>(::sched_setscheduler(thread, policy, &none));
+}
+
 /// Names the calling thread (at most 15 bytes) and blocks SIGINT and SIGTERM in it, because the main thread handles
 /// them. It may preempt another thread when it wakes: for threads on the path of every commit.
 inline void begin_urgent_thread(const char* name) {
@@ -21,14 +27,15 @@ inline void begin_urgent_thread(const char* name) {
   ::sigaddset(&handled, SIGINT);
   ::sigaddset(&handled, SIGTERM);
   ::pthread_sigmask(SIG_BLOCK, &handled, nullptr);
+  // A thread inherits the policy of the one that starts it.
+  if (::sched_getscheduler(0) == SCHED_BATCH) { set_policy(0, SCHED_OTHER); }
 }
 
 /// When this thread wakes, it preempts none, and finds more to do when its turn comes
 /// (docs/design/limits.md#scheduling).
 inline void begin_thread(const char* name) {
   begin_urgent_thread(name);
-  const sched_param none{};
-  static_cast<void>(::sched_setscheduler(0, SCHED_BATCH, &none));
+  set_policy(0, SCHED_BATCH);
 }
 
 /// For threads whose work can wait: if processors are busy, other threads come first.

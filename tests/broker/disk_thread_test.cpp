@@ -16,6 +16,7 @@
 #include <mutex>
 #include <semaphore>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace weir::broker {
@@ -520,6 +521,15 @@ TEST_F(DiskThreadTest, TheCorePreemptsOthersWhileAnyDraftIsUnderWay) {
   lane_gate_.release();
   run_until([this] { return done_.size() == 2; });
   EXPECT_EQ(::sched_getscheduler(0), SCHED_BATCH);
+}
+
+TEST(UrgentThread, PreemptsOthersThoughAPatientThreadHasStartedIt) {
+  const ThreadPolicy patient(SCHED_BATCH);
+  if (::sched_getscheduler(0) != SCHED_BATCH) { GTEST_SKIP() << "no thread may choose its policy here"; }
+  std::jthread([] {
+    storage::begin_urgent_thread("urgent");
+    EXPECT_EQ(::sched_getscheduler(0), SCHED_OTHER);
+  }).join();
 }
 
 TEST_F(DiskThreadTest, StopWaitsForTheStepInProgressAndEndsAllOtherWorkOnPacks) {
