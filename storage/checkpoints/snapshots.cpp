@@ -160,7 +160,8 @@ std::expected<PieceAnswer, Error> Snapshots::receive(const raft::SnapshotPiece& 
   }
   if (answer && *answer != PieceAnswer::refused) { return answer; }
   inbox_.reset();
-  if (auto removed = folder_.remove_other_generations(); !removed) {
+  // The first error is the cause. What cannot be removed now goes when the next snapshot begins.
+  if (auto removed = folder_.remove_other_generations(); !removed && answer) {
     return std::unexpected(std::move(removed.error()));
   }
   return answer;

@@ -19,6 +19,7 @@ SMALL, LARGE = 100, 40_000
 # Files roll, and ids move to disk, within a few events. A member that resynced would hide what it has lost.
 SETTINGS = ["--segment-bytes", "256KiB", "--dedup-memory-bytes", "1KiB", "--if-damaged", "stop"]
 LOG_FILES = ("segment.mdb", "begun.mdb", "state.mdb")
+LONG_OUTAGE = 100  # calls
 BOUND_S = 60
 # For how long a node whose disk has failed gets to go on.
 PATIENCE_S = 2 * TIME_FACTOR
@@ -38,11 +39,15 @@ def is_ready(broker):
         return broker.client.get("/readyz").status == 200
 
 
-def start_or_refusal(broker):
-    """Returns None once the broker is ready, or what it has said if it exits."""
+def start_or_refusal(broker, or_says=None):
+    """Returns None once the broker is ready or logs `or_says`, or what it has said if it exits."""
     said_before = len(broker.log_text())
     broker.start()
-    wait_until(lambda: not broker.running() or is_ready(broker), BOUND_S, "it is ready, or has exited", 0.02)
+
+    def has_settled():
+        return not broker.running() or is_ready(broker) or (or_says and or_says in broker.log_text()[said_before:])
+
+    wait_until(has_settled, BOUND_S, "it is ready, or has exited", 0.02)
     if broker.running():
         return None
     said = broker.log_text()[said_before:]
@@ -137,10 +142,11 @@ class Point:
         return self.is_failing() and self.fault.call in ("fsync", "fdatasync") and self.fault.kind in LOG_FILES
 
     def has_given_up_a_snapshot(self, node):
-        """Its files have the names of the log's. They are removed, so a file that failed and stays is the log's."""
+        """Its files have the names of the log's, in another generation."""
         has_said_so = re.search(r"is requested again: \S+\.mdb: cannot flush", node.log_text())
-        with contextlib.suppress(FileNotFoundError):  # the next attempt is being removed
-            return has_said_so and not any(map(self.disk.has_failed_flush, self.data.rglob("*.mdb")))
+        with contextlib.suppress(FileNotFoundError):  # a file is being removed
+            current = self.data / (self.data / "CURRENT").read_text().split()[0]
+            return has_said_so and not any(map(self.disk.has_failed_flush, current.glob("*.mdb")))
 
     # --- a node
 
@@ -191,9 +197,10 @@ class Point:
             self.restart_under_fault(node)
 
     def restart_under_fault(self, node):
-        """The node starts, or exits with 1: after 2, its supervisor would leave it down."""
+        """The node starts, or exits with 1: after 2, its supervisor would leave it down. One that needs a snapshot
+        asks for it until its disk works, which takes long if the error lasts for many calls."""
         node.env = self.disk.env(self.restart_fault, only_while=self.root)
-        refusal = start_or_refusal(node)
+        refusal = start_or_refusal(node, "is requested again" if self.restart_fault.outage > LONG_OUTAGE else None)
         self.disk.kill(node)
         assert node.process.returncode in (1, -signal.SIGKILL), f"it ended with {node.process.returncode}: {refusal}"
         assert not BROKEN.search(node.log_text()), "an invariant is broken"

@@ -43,6 +43,10 @@ class FaultSweep(unittest.TestCase):
         last = self.sweep.calls_of("snapshot-receiver")["fsync", "segment.mdb"]
         self.check("snapshot-receiver", "fsync", "segment.mdb", last, "EIO")
 
+    def test_a_snapshot_that_can_be_neither_flushed_nor_removed_is_refused_for_the_flush(self):
+        last = self.sweep.calls_of("snapshot-receiver")["fsync", "segment.mdb"]
+        self.check("snapshot-receiver", "fsync", "segment.mdb", last, "EROFS", OUTAGE, 1000)
+
     def test_a_next_file_that_cannot_be_mapped_is_no_full_disk(self):
         # The leader would hear of it, and answer the repeated ids with 507. A run with fewer mappings has no fault.
         faults = (Fault("mmap", "next.mdb", nth, "ENOMEM", FOR_GOOD) for nth in (2, 1))
