@@ -291,6 +291,10 @@ std::uint64_t LmdbLogStore::spare_bytes() const {
   return files_.segment_files()->spare_bytes();
 }
 
+std::uint64_t LmdbLogStore::snapshot_room_without(std::uint64_t data_bytes) const {
+  return files_.segment_files()->snapshot_room_without(data_bytes);
+}
+
 std::expected<SnapshotData, Error> LmdbLogStore::read_snapshot(std::uint64_t number, std::uint64_t offset,
                                                                std::size_t bytes_max) {
   return snapshots_.read(number, offset, bytes_max);

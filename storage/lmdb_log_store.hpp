@@ -96,6 +96,7 @@ class LmdbLogStore final : public LogStore {
   void end_snapshot() override { snapshots_.end(); }
   [[nodiscard]] bool is_filling_up() const override;
   [[nodiscard]] std::uint64_t spare_bytes() const override;
+  [[nodiscard]] std::uint64_t snapshot_room_without(std::uint64_t data_bytes) const override;
   [[nodiscard]] std::expected<PieceAnswer, Error> receive(const raft::SnapshotPiece& piece) override;
 
   [[nodiscard]] std::shared_ptr<PackStore> packs() const override;

@@ -140,6 +140,8 @@ class LogStore {
   [[nodiscard]] virtual bool is_filling_up() const { return space(0) != DiskSpace::enough; }
   /// How much can be written without touching the reserve, even if events are refused. Thread rule as above.
   [[nodiscard]] virtual std::uint64_t spare_bytes() const { return 0; }
+  /// How large a snapshot could be installed if this much of log and packs was deleted first. Thread rule as above.
+  [[nodiscard]] virtual std::uint64_t snapshot_room_without(std::uint64_t data_bytes) const { return data_bytes; }
 
   // --- checkpoints
 

@@ -28,8 +28,9 @@ constexpr std::uint64_t kReserveBase = std::uint64_t{512} << 10U;
 /// The weight at which the core ends a pack, unless segments are smaller.
 constexpr std::uint64_t kFullPackBytes = std::uint64_t{64} << 20U;
 /// What completes a received snapshot: state.mdb, and as much of a new segment as is allocated at once.
-constexpr std::uint64_t kInstalledStateBytes = std::uint64_t{2} << 20U;
-constexpr std::uint64_t kInstalledSegmentBytes = std::uint64_t{8} << 20U;
+constexpr std::uint64_t installed_bytes(std::uint64_t segment_bytes) {
+  return (std::uint64_t{2} << 20U) + std::min(segment_bytes, std::uint64_t{8} << 20U);
+}
 /// If the disk has room for fewer files than this besides the largest entry, it is also checked after each write.
 constexpr std::uint64_t kFilesWatched = 8;
 /// Rows take a little more disk space than their size: parts of pages, the path to them, and what a commit keeps.
@@ -192,8 +193,15 @@ bool SegmentFiles::may_take_pack(std::uint64_t bytes) {
 
 bool SegmentFiles::has_room_to_install() {
   look_at_disk();
-  const std::uint64_t needed = kInstalledStateBytes + std::min(options_.segment_bytes, kInstalledSegmentBytes);
-  return unused_bytes_.load(std::memory_order_relaxed) >= needed;
+  return unused_bytes_.load(std::memory_order_relaxed) >= installed_bytes(options_.segment_bytes);
+}
+
+// The reserve and the next file exist while a snapshot arrives, and then give way to the files that complete it.
+std::uint64_t SegmentFiles::snapshot_room_without(std::uint64_t data_bytes) {
+  look_at_disk();
+  const std::uint64_t all = data_bytes + unused_bytes_.load(std::memory_order_relaxed);
+  const std::uint64_t segment = options_.segment_bytes;
+  return all - std::min(all, std::max(reserve_bytes() + segment, installed_bytes(segment)));
 }
 
 void SegmentFiles::release_reserve() {

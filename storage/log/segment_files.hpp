@@ -97,6 +97,8 @@ class SegmentFiles {
   // --- snapshots
   /// Whether the files that complete a received snapshot fit once release_reserve() was called. Asks the file system.
   [[nodiscard]] bool has_room_to_install();
+  /// See LogStore::snapshot_room_without.
+  [[nodiscard]] std::uint64_t snapshot_room_without(std::uint64_t data_bytes);
   /// Frees the reserve and the next file of a generation that is being replaced.
   void release_reserve();
   /// A snapshot has replaced that generation. The next use of the reserve removes it, whoever still holds its packs.

@@ -127,6 +127,21 @@ TEST_F(SegmentFilesTest, FAULTS42_EventsLeaveRoomToPackAFileAndToRewriteTheLarge
   EXPECT_EQ(files_->space(0), DiskSpace::nearly_full);
 }
 
+TEST_F(SegmentFilesTest, FAULTS42_ASnapshotThatTakesAllItsRoomCanBeReceivedAndInstalled) {
+  constexpr std::uint64_t kDataBytes = 1'000 * kFileBytes;
+  for (const std::uint64_t largest_pack : {kFileBytes, 100 * kFileBytes}) {
+    files_->set_largest_pack(largest_pack);
+    disk_.set(0);
+    const std::uint64_t room = files_->snapshot_room_without(kDataBytes);
+    EXPECT_GT(room, kDataBytes * 3 / 4);
+    disk_.set(kDataBytes - room);
+    EXPECT_TRUE(files_->has_room_to_install());
+    EXPECT_GE(files_->spare_bytes(), kFileBytes) << "the reserve and the next file fit beside it";
+  }
+  disk_.set(0);
+  EXPECT_EQ(files_->snapshot_room_without(kFileBytes), 0U);
+}
+
 TEST_F(SegmentFilesTest, FAULTS42_TheNextFileIsSpareAndGoesWithTheReserve) {
   files_->prepare();
   files_->wait_until_idle();

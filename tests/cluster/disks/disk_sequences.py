@@ -4,7 +4,8 @@
     disk_sequences.py --seeds 50 [--first N] [--jobs N]
 
 Odd seeds have one node, and even ones three. Publishing must resume whenever a third of the data is removed, a purge
-and small writes must finish on a full disk, and every event that is retained must be served by every node.
+and small writes must finish on a full disk, and every event that is retained must be served by every node. A purge
+waits for a member that has no room to catch up, until that third is removed.
 """
 
 import argparse
@@ -12,6 +13,7 @@ import concurrent.futures
 import itertools
 import json
 import random
+import re
 import sys
 import time
 import traceback
@@ -33,6 +35,7 @@ FULL_FOR_S = 1
 FLAGS = ["--tick-ms", "4"]
 # They take more than the room that a full node has left.
 SMALL_WRITES = 400
+NO_ROOM_FOR_SNAPSHOT = re.compile("is requested again: .*(No space left|no room)")
 
 
 def describe(broker, disk):
@@ -49,6 +52,7 @@ class Sequence:
         self.members = 1 if seed % 2 else 3
         self.disk_bytes = self.dice.choice((12, 20)) * MIB
         self.first_offsets = {}  # by the Noise of each topic that exists
+        self.waiting_purges = []  # their indexes
         self.names = (f"t{number}" for number in itertools.count())
         self.steps = [f"{self.members} x {self.disk_bytes // MIB} MiB"]
         # Drawn at once, because later draws depend on how much the disks have taken.
@@ -96,6 +100,8 @@ class Sequence:
         for step in afterwards:
             self.step(step)
         self.step(self.resume, (before - self.retained_bytes()) // 4)
+        while self.waiting_purges:
+            self.wait_for_purge(self.waiting_purges.pop())
 
     def step(self, step, *arguments):
         self.steps.append(step.__name__)
@@ -195,21 +201,33 @@ class Sequence:
                 self.remove(noise)
         self.wait_for_retention()
 
-    def purge(self):
-        index = self.any.ask("/v1/cluster/purge?timeout=5s").json()["index"]
+    def begin_purge(self):
+        return self.any.ask("/v1/cluster/purge?timeout=5s").json()["index"]
 
+    def wait_for_purge(self, index, is_excused=lambda broker: False):
         def is_erased():
             purged = self.any.ask(f"/v1/cluster/purge?timeout=5s&index={index}")
-            return purged.status == 200 and len(purged.json()["erased"]) == self.members
+            erased = purged.json()["erased"] if purged.status == 200 else []
+            return len(erased) > self.members // 2 and all(b.name in erased or is_excused(b) for b in self.cluster)
 
         wait_until(is_erased, BOUND_S, "the purge finishes", 0.1)
+
+    def purge(self):
+        self.wait_for_purge(self.begin_purge())
 
     def purge_a_little(self):
         """The disk stays full."""
         noise, first = max(self.first_offsets.items(), key=lambda each: each[0].count - each[1])
         self.keep(noise, noise.count - first - 1)
         self.wait_for_retention()
-        self.purge()
+        index = self.begin_purge()
+
+        def cannot_catch_up(broker):
+            status = broker.status()
+            return status and status["applied_index"] < index and NO_ROOM_FOR_SNAPSHOT.search(broker.log_text())
+
+        self.wait_for_purge(index, cannot_catch_up)
+        self.waiting_purges.append(index)
 
     def write_small(self):
         for _ in range(SMALL_WRITES):

@@ -24,10 +24,11 @@ void Resync::tick() {
   } else if (!stuck_ || stuck_->at != replica_.raft().durable_index()) {
     stuck_ = Stuck{.at = replica_.raft().durable_index(), .since_us = clock_.steady_us()};
   } else if (is_stuck_for_long()) {
-    using Spare = std::expected<std::uint64_t, storage::Error>;
+    using Room = std::expected<std::uint64_t, storage::Error>;
     in_lane(
-        disk_, Lane::reads, [](const storage::LogStore& store) { return Spare(store.spare_bytes()); },
-        scope().guard([this](const Spare& spare) { ask(spare.value_or(0)); }));
+        disk_, Lane::reads,
+        [data = data_bytes()](const storage::LogStore& store) { return Room(store.snapshot_room_without(data)); },
+        scope().guard([this](const Room& room) { ask(room.value_or(0)); }));
   }
 }
 
@@ -36,10 +37,10 @@ bool Resync::is_stuck_for_long() const {
          clock_.steady_us() - stuck_->since_us >= kStuckUs;
 }
 
-void Resync::ask(std::uint64_t spare_bytes) {
+void Resync::ask(std::uint64_t room_bytes) {
   const raft::NodeId leader = replica_.raft().leader();
   if (!is_stuck_for_long() || leader == raft::kNobody || replica_.leads()) { return; }
-  const wire::Resync request{.last_index = replica_.raft().durable_index(), .room_bytes = data_bytes() + spare_bytes};
+  const wire::Resync request{.last_index = replica_.raft().durable_index(), .room_bytes = room_bytes};
   static_cast<void>(network_.send(leader, request));
 }
 

@@ -43,7 +43,7 @@ class Resync : public Task {
   };
 
   [[nodiscard]] bool is_stuck_for_long() const;
-  void ask(std::uint64_t spare_bytes);
+  void ask(std::uint64_t room_bytes);
   [[nodiscard]] bool may_grant(raft::NodeId member, const wire::Resync& request) const;
   /// If not, the member may have the last good copy of one.
   [[nodiscard]] bool are_packs_safe() const;
