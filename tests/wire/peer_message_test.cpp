@@ -365,6 +365,17 @@ TEST(PeerMessage, AWindowWithoutALengthComesBackAsItWas) {
   }
 }
 
+TEST(PeerMessage, ATopicTellsEachDeclaredSetting) {
+  for (const auto& row : values::kSlottedSettings) {
+    SettingSlots all{};
+    all[row.slot] = Setting::of(1);
+    TopicChanged told;
+    told.settings = TopicSettings::of(all);
+    const auto reply = std::get<ForwardReply>(round_trip(ForwardReply{1, 2, told}).value());
+    EXPECT_EQ(std::get<TopicChanged>(reply.outcome).settings.all(), all) << row.name;
+  }
+}
+
 TEST(PeerMessage, ATopicSaysWhatItWantsOfSenders) {
   TopicChanged told;
   told.senders = {.lines = LineForm::data, .id_from = {"header:x-id", "json:/a"}, .keep = {"x-event"}};

@@ -133,5 +133,22 @@ TEST_F(DefaultsTest, ComeBackFromTheSavedStateAndAreInTheDigest) {
   EXPECT_EQ(topics[topics.find("a/own").value()].own_settings(), keeping(3));
 }
 
+TEST_F(DefaultsTest, EachDeclaredSettingComesBackFromTheLogAndTheSavedState) {
+  log.apply(level_entry(wire::kLevelKnown));
+  for (const auto& row : values::kSlottedSettings) {
+    SCOPED_TRACE(row.name);
+    const std::string name(row.name);
+    wire::SettingSlots all{};
+    all[row.slot] = of(1);
+    ask(name + "/*", wire::TopicSettings::of(all));
+    ask(name, wire::TopicSettings::of(all));
+    LocalState restored;
+    ASSERT_TRUE(restored.restore(log.state.save()));
+    const Topics& topics = restored.topics();
+    EXPECT_EQ(topics[topics.find(name).value()].own_settings().all(), all);
+    EXPECT_EQ(topics.defaults().find(name + "/*")->settings.all(), all);
+  }
+}
+
 }  // namespace
 }  // namespace weir::broker::test
