@@ -1,10 +1,10 @@
-// The settings of a topic, each declared once (docs/api/topics.md). Brokers parse, print, merge and inherit them by
-// these rows, and mirrors copy them so. The schemas in wire/ have a field for each. Values only: no thread rule.
+// The settings of a topic, each declared once (docs/api/topics.md). Brokers parse, print, merge, inherit and save
+// them by these rows, and mirrors copy them so. Values only: no thread rule.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
-#include <span>
 #include <string_view>
 
 namespace weir::values {
@@ -30,6 +30,14 @@ struct TopicSetting {
   enum Scope : std::uint8_t { inherited, topic, pattern };
   /// What a PUT does if it omits the setting. A new one stays, as programs that do not know it must not reset it.
   enum OnPut : std::uint8_t { resets, stays };
+  /// How a value is saved: whole, with its kind; or as a number or a switch, which is absent unless it is set.
+  enum class Form : std::uint8_t { whole, number, on_off };
+  /// The ids of a slotted setting's fields in the schemas of wire/.
+  struct Fields {
+    std::uint8_t entry = 0;   ///< of TopicChange. Unless it is whole, the next field says that a change unsets it
+    std::uint8_t answer = 0;  ///< of TopicChanged, where the whole ones share a vector
+    std::uint8_t state = 0;   ///< of Topic
+  };
 
   std::string_view name;  ///< `retention.age` is nested in JSON
   Type type;
@@ -39,6 +47,14 @@ struct TopicSetting {
   std::uint8_t slot = 0;  ///< its place in wire::TopicSettings::all(); of a flag, its wire::SenderFlag
   std::string_view on = {};
   std::string_view off = {};
+  Fields fields = {};
+
+  /// Whether wire::TopicSettings holds it. The others are saved by their types: all flags as one number, for example.
+  [[nodiscard]] constexpr bool is_slotted() const { return type <= choice; }
+  [[nodiscard]] constexpr Form form() const {
+    if (type == boolean || type == choice) { return Form::on_off; }
+    return level == 1 ? Form::whole : Form::number;
+  }
 };
 
 /// In the order of responses.
@@ -47,13 +63,13 @@ inline constexpr auto kTopicSettings = [] {
   using enum TopicSetting::Scope;
   using enum TopicSetting::OnPut;
   return std::to_array<TopicSetting>({
-      {"retention.age", age, 1, inherited, resets, 0},
-      {"retention.bytes", size, 1, inherited, resets, 1},
-      {"retention.count", count, 1, inherited, resets, 2},
-      {"dedup", window, 1, inherited, resets, 3},
-      {"compact", boolean, 5, inherited, resets, 4},
-      {"expire", age, 6, inherited, stays, 6},
-      {"copied_ids", choice, 6, inherited, stays, 5, "keep", "ignore"},
+      {"retention.age", age, 1, inherited, resets, 0, {}, {}, {.entry = 2, .state = 19}},
+      {"retention.bytes", size, 1, inherited, resets, 1, {}, {}, {.entry = 3, .state = 20}},
+      {"retention.count", count, 1, inherited, resets, 2, {}, {}, {.entry = 4, .state = 21}},
+      {"dedup", window, 1, inherited, resets, 3, {}, {}, {.entry = 5, .state = 22}},
+      {"compact", boolean, 5, inherited, resets, 4, {}, {}, {.entry = 11, .answer = 10, .state = 23}},
+      {"expire", age, 6, inherited, stays, 6, {}, {}, {.entry = 17, .answer = 13, .state = 25}},
+      {"copied_ids", choice, 6, inherited, stays, 5, "keep", "ignore", {.entry = 15, .answer = 12, .state = 24}},
       {"lines", lines, 4, inherited, resets, 0, "data", "events"},
       {"id_from", places, 4, inherited, resets},
       {"keep", headers, 4, inherited, resets},
@@ -67,7 +83,14 @@ inline constexpr auto kTopicSettings = [] {
       {"quota", quota, 6, pattern, stays},
   });
 }();
-/// Those that wire::TopicSettings holds.
-inline constexpr auto kSlottedSettings = std::span(kTopicSettings).first<7>();
+
+/// By slot.
+inline constexpr auto kSlottedSettings = [] {
+  std::array<TopicSetting, std::ranges::count_if(kTopicSettings, &TopicSetting::is_slotted)> rows{};
+  for (const TopicSetting& row : kTopicSettings) {
+    if (row.is_slotted()) { rows.at(row.slot) = row; }
+  }
+  return rows;
+}();
 
 }  // namespace weir::values

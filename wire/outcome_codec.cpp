@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "wire/dedup_entry.hpp"
 #include "wire/entry_limits.hpp"
@@ -10,6 +11,7 @@
 #include "wire/raft_generated.h"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
+#include "wire/setting_fields.hpp"
 
 namespace weir::wire {
 namespace {
@@ -63,13 +65,28 @@ struct OutcomeEncoder {
     const SenderSettings& senders = changed.senders;
     const auto id_from = senders.id_from.empty() ? 0 : builder.CreateVectorOfStrings(senders.id_from);
     const auto keep = senders.keep.empty() ? 0 : builder.CreateVectorOfStrings(senders.keep);
-    return {fbs::Outcome::TopicChanged,
-            fbs::CreateTopicChanged(builder, static_cast<fbs::TopicWhat>(changed.what), vector,
-                                    changed.first_offset.value, changed.next_offset.value, changed.bytes,
-                                    changed.last_time_ms, senders.lines == LineForm::data, id_from, keep, senders.flags,
-                                    changed.settings.compact, changed.partitions, changed.settings.keeps_copied_ids,
-                                    changed.settings.expire_ms, changed.is_closed, changed.removed_count)
-                .Union()};
+    const auto add_settings = [this, all = changed.settings.all()](SettingForm form) {
+      for (const auto& row : values::kSlottedSettings | std::views::reverse) {
+        if (row.form() == form) { add_setting(builder, row.fields.answer, form, all[row.slot]); }
+      }
+    };
+    fbs::TopicChangedBuilder table(builder);
+    add_settings(SettingForm::number);
+    table.add_last_time_ms(changed.last_time_ms);
+    table.add_bytes(changed.bytes);
+    table.add_next_offset(changed.next_offset.value);
+    table.add_first_offset(changed.first_offset.value);
+    table.add_removed_count(changed.removed_count);
+    table.add_keep(keep);
+    table.add_id_from(id_from);
+    table.add_settings(vector);
+    table.add_partitions(changed.partitions);
+    table.add_closed(changed.is_closed);
+    add_settings(SettingForm::on_off);
+    table.add_flags(senders.flags);
+    table.add_lines_are_data(senders.lines == LineForm::data);
+    table.add_what(static_cast<fbs::TopicWhat>(changed.what));
+    return {fbs::Outcome::TopicChanged, table.Finish().Union()};
   }
   Encoded operator()(const GroupChanged& changed) const {
     const HandedOut none;
@@ -164,12 +181,13 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
     rules.number(settings[i].value, "setting: below 2^62");
   }
   rules.that(table.flags() <= kSenderFlags, "flags: known ones");
-  TopicSettings all = TopicSettings::from(settings);
-  all.compact = table.compact();
-  all.expire_ms = table.expire_ms();
-  all.keeps_copied_ids = table.keeps_copied_ids();
+  SettingSlots all;
+  for (const auto& row : values::kSlottedSettings) {
+    all[row.slot] = row.form() == SettingForm::whole ? settings.at(row.slot)
+                                                     : setting_at(fields_of(table), row.fields.answer, row.form());
+  }
   return {.what = static_cast<TopicWhat>(table.what()),
-          .settings = all,
+          .settings = TopicSettings::of(all),
           .first_offset = Offset{table.first_offset()},
           .next_offset = Offset{table.next_offset()},
           .bytes = table.bytes(),

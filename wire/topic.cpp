@@ -74,7 +74,7 @@ Level TopicChange::level() const {
   const auto need = [&needed](bool is_used, Level level) { needed = is_used ? std::max(needed, level) : needed; };
   const SettingSlots all = named();
   for (const auto& row : values::kTopicSettings) {
-    need((row.type <= Row::choice && all[row.slot] != kKept) || (row.type == Row::lines && senders != SenderChange{}) ||
+    need((row.is_slotted() && all[row.slot] != kKept) || (row.type == Row::lines && senders != SenderChange{}) ||
              (row.type == Row::flag && ((senders.flags_on | senders.flags_off) & row.slot) != 0) ||
              (row.type == Row::partitions && partitions != 0) || (row.type == Row::quota && quota) ||
              (row.type == Row::configs && kafka_configs),

@@ -84,7 +84,11 @@ enum class SenderFlag : std::uint8_t {
   ignore_query = 8,        ///< `query=ignore`
   escaped_ids = 16,        ///< `id_join=escaped`, from Level::escaped_ids on
 };
-inline constexpr std::uint8_t kSenderFlags = 31;
+inline constexpr std::uint8_t kSenderFlags = [] {
+  unsigned flags = 0;
+  for (const auto& row : values::kTopicSettings) { flags |= row.type == values::TopicSetting::flag ? row.slot : 0U; }
+  return static_cast<std::uint8_t>(flags);
+}();
 
 /// How requests are read that bring events to a topic, for senders that cannot say it themselves
 /// (docs/api/senders.md). From Level::sender_settings on.

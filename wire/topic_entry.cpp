@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "values/partition_name.hpp"
@@ -7,6 +8,7 @@
 #include "wire/flat.hpp"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
+#include "wire/setting_fields.hpp"
 #include "wire/topic_entry.hpp"
 
 namespace weir::wire {
@@ -15,17 +17,34 @@ namespace {
 /// The least that a change takes: its place in the vector, a table with one offset, a string of one byte.
 constexpr std::size_t kTopicChangeBytesMin = 4 + 8 + 8;
 
-fbs::Setting to_fbs(const Setting& setting) {
-  return {setting.value, static_cast<fbs::SettingKind>(setting.kind)};
+/// The field that says that a change unsets a number or a switch, which it otherwise leaves as it is.
+flatbuffers::voffset_t unsetting_field(const values::TopicSetting& row) {
+  return field_with_id(row.fields.entry + 1U);
 }
 
-Setting decode_setting(const fbs::Setting* table, fbs::SettingKind last_kind, Rules& rules) {
-  if (table == nullptr) { return {}; }
-  const Setting setting{static_cast<Setting::Kind>(table->kind()), table->value()};
-  rules.that(table->kind() <= last_kind, "setting: a known kind");
-  rules.that((setting.kind == Setting::Kind::value) == (setting.value != 0), "setting: a value where it has one");
-  rules.number(setting.value, "setting: below 2^62");
-  return setting;
+/// Adds the settings of one form, and with the switches, what is unset.
+void add_named(flatbuffers::FlatBufferBuilder& builder, const SettingSlots& named, SettingForm form) {
+  for (const auto& row : values::kSlottedSettings | std::views::reverse) {
+    if (form == SettingForm::on_off && row.form() != SettingForm::whole && named[row.slot] == Setting{}) {
+      builder.AddElement(unsetting_field(row), std::uint8_t{1});
+    }
+    if (row.form() == form) { add_setting(builder, row.fields.entry, form, named[row.slot]); }
+  }
+}
+
+SettingSlots decode_named(const flatbuffers::Table& table, Rules& rules) {
+  SettingSlots named;
+  for (const auto& row : values::kSlottedSettings) {
+    const Setting setting = setting_at(table, row.fields.entry, row.form());
+    const auto last_kind = row.type == values::TopicSetting::window ? Setting::Kind::retained : Setting::Kind::value;
+    rules.that(setting.kind <= last_kind, "setting: a known kind");
+    rules.that((setting.kind == Setting::Kind::value) == (setting.value != 0), "setting: a value where it has one");
+    rules.number(setting.value, "setting: below 2^62");
+    const bool is_named = row.form() == SettingForm::whole || setting != Setting{} ||
+                          table.GetField<std::uint8_t>(unsetting_field(row), 0) != 0;
+    named[row.slot] = is_named ? setting : kKept;
+  }
+  return named;
 }
 
 SenderChange decode_senders(const fbs::TopicChange& table, Rules& rules) {
@@ -87,26 +106,56 @@ EventRemoval decode_removal(const fbs::TopicChange& table, Rules& rules) {
   return removal;
 }
 
+/// Fields are added in the order that flatc would choose.
+flatbuffers::Offset<fbs::TopicChange> encode_change(flatbuffers::FlatBufferBuilder& builder,
+                                                    const TopicChange& change) {
+  const SenderChange& senders = change.senders;
+  const auto topic = builder.CreateString(change.topic);
+  const auto id_from = senders.id_from ? builder.CreateVectorOfStrings(*senders.id_from) : 0;
+  const auto keep = senders.keep ? builder.CreateVectorOfStrings(*senders.keep) : 0;
+  const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
+  const auto removed = encode_removed(builder, change.removal);
+  const Quota quota = change.quota.value_or(Quota{});
+  const SettingSlots named = change.named();
+  fbs::TopicChangeBuilder table(builder);
+  if (const auto& expected = change.expected) {
+    if (expected->incarnation) { table.add_expected_incarnation(expected->incarnation->value); }
+    table.add_expected_next(expected->next.value);
+  }
+  table.add_timer_due_ms(change.removal.timer_due_ms);
+  table.add_key_low(change.key.low);
+  table.add_key_high(change.key.high);
+  table.add_quota_topics(quota.topics);
+  if (change.quota) { table.add_quota_bytes(quota.bytes); }
+  add_named(builder, named, SettingForm::number);
+  table.add_removed(removed);
+  table.add_kafka_configs(configs);
+  table.add_keep(keep);
+  table.add_id_from(id_from);
+  add_named(builder, named, SettingForm::whole);
+  table.add_topic(topic);
+  table.add_partitions(change.partitions);
+  table.add_must_exist(change.must_exist);
+  table.add_checks_keys(change.removal.checks_keys);
+  table.add_tenant_level(quota.tenant_level);
+  add_named(builder, named, SettingForm::on_off);
+  table.add_flags_off(senders.flags_off);
+  table.add_flags_on(senders.flags_on);
+  table.add_lines(static_cast<fbs::LineForm>(senders.lines.value_or(LineForm{})));
+  table.add_action(static_cast<fbs::TopicAction>(change.action));
+  return table.Finish();
+}
+
 TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic, Rules& rules) {
-  using enum fbs::SettingKind;
   TopicChange change{.topic = std::string(topic),
                      .action = static_cast<TopicAction>(table.action()),
-                     .settings = {.age_ms = decode_setting(table.age(), value, rules),
-                                  .bytes = decode_setting(table.bytes(), value, rules),
-                                  .count = decode_setting(table.count(), value, rules),
-                                  .dedup_ms = decode_setting(table.dedup(), retained, rules)},
+                     .settings = {},
                      .senders = decode_senders(table, rules),
-                     .unsets_compact = table.unsets_compact(),
                      .partitions = table.partitions(),
-                     .unsets_copied_ids = table.unsets_copied_ids(),
-                     .unsets_expire = table.unsets_expire(),
                      .key = {.high = table.key_high(), .low = table.key_low()},
                      .removal = decode_removal(table, rules)};
+  change.name(decode_named(fields_of(table), rules));
   rules.that(change.partitions <= values::kPartitionsMax, "partitions: at most 1,000");
-  change.settings.compact = table.compact();
-  change.settings.keeps_copied_ids = table.keeps_copied_ids();
-  change.settings.expire_ms = table.expire_ms();
-  rules.number(table.expire_ms().value_or(0), "expire: below 2^62");
   if (const auto bytes = table.quota_bytes()) {
     change.quota = {.bytes = *bytes, .topics = table.quota_topics(), .tenant_level = table.tenant_level()};
     rules.number(std::max(*bytes, table.quota_topics()), "quota: below 2^62");
@@ -135,30 +184,7 @@ raft::Bytes encode(const TopicEntry& entry) {
   flatbuffers::FlatBufferBuilder builder;
   std::vector<flatbuffers::Offset<fbs::TopicChange>> changes;
   changes.reserve(entry.changes.size());
-  for (const auto& change : entry.changes) {
-    const auto age = to_fbs(change.settings.age_ms);
-    const auto bytes = to_fbs(change.settings.bytes);
-    const auto count = to_fbs(change.settings.count);
-    const auto dedup = to_fbs(change.settings.dedup_ms);
-    const auto topic = builder.CreateString(change.topic);
-    const auto lines = static_cast<fbs::LineForm>(change.senders.lines.value_or(LineForm{}));
-    const auto id_from = change.senders.id_from ? builder.CreateVectorOfStrings(*change.senders.id_from) : 0;
-    const auto keep = change.senders.keep ? builder.CreateVectorOfStrings(*change.senders.keep) : 0;
-    const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
-    const auto removed = encode_removed(builder, change.removal);
-    const Quota quota = change.quota.value_or(Quota{});
-    const auto next = change.expected.transform([](const ExpectedEnd& end) { return end.next.value; });
-    const auto incarnation = change.expected.and_then([](const ExpectedEnd& end) {
-      return end.incarnation.transform([](raft::Index index) { return index.value; });
-    });
-    changes.push_back(fbs::CreateTopicChange(
-        builder, topic, static_cast<fbs::TopicAction>(change.action), &age, &bytes, &count, &dedup, lines, id_from,
-        keep, change.senders.flags_on, change.senders.flags_off, change.settings.compact, change.unsets_compact,
-        change.partitions, configs, change.settings.keeps_copied_ids, change.unsets_copied_ids,
-        change.settings.expire_ms, change.unsets_expire, change.quota ? std::optional(quota.bytes) : std::nullopt,
-        quota.topics, quota.tenant_level, change.key.high, change.key.low, removed, change.removal.checks_keys,
-        change.removal.timer_due_ms, next, incarnation, change.must_exist));
-  }
+  for (const auto& change : entry.changes) { changes.push_back(encode_change(builder, change)); }
   builder.Finish(fbs::CreateTopicEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);
 }

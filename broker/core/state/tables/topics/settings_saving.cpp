@@ -12,11 +12,20 @@ constexpr unsigned kSenderFlagsShift = 4;
 /// The fifth flag has a bit below them. It is never set below its level.
 constexpr unsigned kEscapedIdsBit = 8;
 constexpr unsigned kEscapedIds = std::to_underlying(wire::SenderFlag::escaped_ids);
-/// Shares a byte with switch_bits(): `expire_ms` follows.
-constexpr unsigned kExpireFollows = 16;
-/// The slots before this one are saved whole, and the next two as switches.
-constexpr std::size_t kFirstSwitch = 4;
-static_assert(wire::SettingSlots{}.size() == 7, "a new setting needs a place in the saved defaults, and in the digest");
+static_assert(wire::kSenderFlags < 2 * kEscapedIds, "the byte has no room for a sixth flag");
+
+using Form = values::TopicSetting::Form;
+
+/// Whole settings are followed by one byte, in which a switch has two bits and a number has one: whether it follows.
+/// This is where the bits of a slot begin.
+constexpr unsigned first_bit_of(std::size_t slot) {
+  unsigned bit = 0;
+  for (const auto& row : std::span(values::kSlottedSettings).first(slot)) {
+    bit += (row.form() == Form::on_off ? 2U : 0U) + (row.form() == Form::number ? 1U : 0U);
+  }
+  return bit;
+}
+static_assert(first_bit_of(values::kSlottedSettings.size()) <= 8, "the settings need a second byte");
 
 }  // namespace
 
@@ -29,18 +38,29 @@ std::optional<bool> compact_of(unsigned number) {
 }
 
 unsigned switch_bits(const wire::TopicSettings& settings) {
-  const auto number = [](wire::Setting slot) { return std::to_underlying(slot.kind) - 1U; };
   const wire::SettingSlots all = settings.all();
-  return number(all[kFirstSwitch]) | (number(all[kFirstSwitch + 1]) << 2U);
+  unsigned bits = 0;
+  for (const auto& row : values::kSlottedSettings) {
+    if (row.form() == Form::on_off) { bits |= (std::to_underlying(all[row.slot].kind) - 1U) << first_bit_of(row.slot); }
+  }
+  return bits;
 }
 
 void save_settings(ImageWriter& image, const wire::TopicSettings& settings) {
-  for (const wire::Setting& setting : settings.in_order()) {
-    image.number(std::to_underlying(setting.kind));
-    image.number(setting.value);
+  const wire::SettingSlots all = settings.all();
+  unsigned bits = switch_bits(settings);
+  for (const auto& row : values::kSlottedSettings) {
+    if (row.form() == Form::whole) {
+      image.number(std::to_underlying(all[row.slot].kind));
+      image.number(all[row.slot].value);
+    } else if (row.form() == Form::number && all[row.slot] != wire::Setting{}) {
+      bits |= 1U << first_bit_of(row.slot);
+    }
   }
-  image.number(static_cast<std::uint8_t>(switch_bits(settings) | (settings.expire_ms ? kExpireFollows : 0)));
-  if (settings.expire_ms) { image.number(*settings.expire_ms); }
+  image.number(static_cast<std::uint8_t>(bits));
+  for (const auto& row : values::kSlottedSettings) {
+    if (row.form() == Form::number && all[row.slot] != wire::Setting{}) { image.number(all[row.slot].value); }
+  }
 }
 
 void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
@@ -55,19 +75,21 @@ void save_settings(ImageWriter& image, const wire::SenderSettings& settings) {
 
 std::optional<wire::TopicSettings> restore_topic_settings(ImageReader& image) {
   wire::SettingSlots all;
-  for (wire::Setting& setting : std::span(all).first<kFirstSwitch>()) {
-    setting = {.kind = wire::Setting::Kind{image.u8()}, .value = image.u64()};
-    if (setting.kind < wire::Setting::Kind::unset || setting.kind > wire::Setting::Kind::retained) {
-      return std::nullopt;
-    }
+  for (const auto& row : values::kSlottedSettings) {
+    if (row.form() != Form::whole) { continue; }
+    const wire::Setting::Kind kind{image.u8()};
+    if (kind < wire::Setting::Kind::unset || kind > wire::Setting::Kind::retained) { return std::nullopt; }
+    all[row.slot] = {.kind = kind, .value = image.u64()};
   }
   const unsigned bits = image.u8();
-  for (unsigned i = 0; i < 2; ++i) {
-    if (const auto is_on = compact_of((bits >> (2 * i)) % 4)) {
-      all[kFirstSwitch + i] = wire::Setting::of(*is_on ? 1 : 0);
+  for (const auto& row : values::kSlottedSettings) {
+    const unsigned own = bits >> first_bit_of(row.slot);
+    if (row.form() == Form::number && own % 2 != 0) {
+      all[row.slot] = wire::Setting::of(image.u64());
+    } else if (const auto is_on = compact_of(own % 4); row.form() == Form::on_off && is_on) {
+      all[row.slot] = wire::Setting::of(*is_on ? 1 : 0);
     }
   }
-  if ((bits & kExpireFollows) != 0) { all.back() = wire::Setting::of(image.u64()); }
   return wire::TopicSettings::of(all);
 }
 

@@ -1,15 +1,26 @@
 #include "broker/core/state/tables/topics/topic_record.hpp"
 
 #include "broker/core/state/saving/schema_row.hpp"
+#include "wire/setting_fields.hpp"
 
 namespace weir::broker {
 namespace {
 
-using AddSetting = void (schema::TopicBuilder::*)(const schema::Setting*);
+/// Adds those of one form that are set.
+void add_settings(flatbuffers::FlatBufferBuilder& builder, const wire::SettingSlots& all, wire::SettingForm form) {
+  for (const auto& setting : values::kSlottedSettings) {
+    if (setting.form() == form && all[setting.slot] != wire::Setting{}) {
+      wire::add_setting(builder, setting.fields.state, form, all[setting.slot]);
+    }
+  }
+}
 
-void add_setting(schema::TopicBuilder& row, AddSetting add, const wire::Setting& setting) {
-  const schema::Setting saved = setting_for_row(setting);
-  if (setting != wire::Setting{}) { (row.*add)(&saved); }
+[[nodiscard]] wire::TopicSettings settings_in(const schema::Topic& row) {
+  wire::SettingSlots all;
+  for (const auto& setting : values::kSlottedSettings) {
+    all[setting.slot] = wire::setting_at(wire::fields_of(row), setting.fields.state, setting.form());
+  }
+  return wire::TopicSettings::of(all);
 }
 
 }  // namespace
@@ -17,7 +28,7 @@ void add_setting(schema::TopicBuilder& row, AddSetting add, const wire::Setting&
 /// The widest fields come first, so that none needs padding.
 void save_topic(const TopicRecord& record, ImageWriter& image) {
   const Topic& topic = record.topic;
-  const wire::TopicSettings& settings = topic.settings;
+  const wire::SettingSlots settings = topic.settings.all();
   RowWriter writer;
   const auto name = writer.text(topic.name);
   schema::TopicBuilder row(writer.builder());
@@ -42,16 +53,12 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   row.add_tombstones_to(topic.tombstones_to.value);
   row.add_tombstones_at(topic.dates.tombstones_at.value);
   row.add_compacted_after(topic.dates.compacted_after.value);
-  add_setting(row, &schema::TopicBuilder::add_age, settings.age_ms);
-  add_setting(row, &schema::TopicBuilder::add_bytes_max, settings.bytes);
-  add_setting(row, &schema::TopicBuilder::add_count_max, settings.count);
-  add_setting(row, &schema::TopicBuilder::add_dedup, settings.dedup_ms);
-  if (settings.expire_ms) { row.add_expire_ms(*settings.expire_ms); }
+  add_settings(writer.builder(), settings, wire::SettingForm::whole);
+  add_settings(writer.builder(), settings, wire::SettingForm::number);
   row.add_name(name);
   row.add_number(static_cast<std::uint32_t>(record.id.value().value));
   row.add_partitions(topic.partitions);
-  if (settings.compact) { row.add_compact(*settings.compact); }
-  if (settings.keeps_copied_ids) { row.add_keeps_copied_ids(*settings.keeps_copied_ids); }
+  add_settings(writer.builder(), settings, wire::SettingForm::on_off);
   row.add_inherited(topic.inherited);
   row.add_has_holes(topic.has_holes);
   row.add_has_only_removals(topic.has_only_removals);
@@ -92,13 +99,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   topic.tombstones_to = Position{row->tombstones_to()};
   topic.dates.tombstones_at = raft::Index{row->tombstones_at()};
   topic.dates.compacted_after = Position{row->compacted_after()};
-  topic.settings.age_ms = setting_in_row(row->age());
-  topic.settings.bytes = setting_in_row(row->bytes_max());
-  topic.settings.count = setting_in_row(row->count_max());
-  topic.settings.dedup_ms = setting_in_row(row->dedup());
-  topic.settings.expire_ms = row->expire_ms();
-  topic.settings.compact = row->compact();
-  topic.settings.keeps_copied_ids = row->keeps_copied_ids();
+  topic.settings = settings_in(*row);
   topic.partitions = row->partitions();
   topic.inherited = row->inherited();
   topic.has_holes = row->has_holes();

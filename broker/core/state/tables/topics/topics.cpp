@@ -361,6 +361,7 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   if (topic.dedup.window_from != raft::Index{} || topic.dedup.delays_from_ms != 0) {
     settings_digest_ ^= xxh3(topic.name, ~(std::rotl(topic.dedup.window_from.value, 40) ^ topic.dedup.delays_from_ms));
   }
+  static_assert(values::kSlottedSettings.size() == 7, "a new setting needs a place in the digest, at a new level");
   if (topic.settings.expire_ms || topic.closed || topic.expired) {
     settings_digest_ ^= xxh3(topic.name, ~((topic.settings.expire_ms.value_or(0) << 3U) | topic.end_flags()));
   }
