@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <deque>
+#include <vector>
 
 namespace weir::broker {
 namespace {
@@ -27,7 +28,7 @@ class WindowedFlood {
     Seen seen{.queue_max = Duration::zero()};
     for (const auto end = now_ + time; now_ < end;) {
       while (!window_.is_full()) {
-        window_.sent(kWriteBytes);
+        EXPECT_TRUE(window_.sent(kWriteBytes));
         log_is_free_ = std::max(log_is_free_, now_) + kStoreTime;
         writes_.push_back({.sent = now_, .answered = log_is_free_ + round_trip});
       }
@@ -79,11 +80,55 @@ TEST(WriteWindow, ItFollowsAClusterThatBecomesSlowAndFastAgain) {
   EXPECT_LT(flood.run(milliseconds(2), seconds(20)).queue_max, milliseconds(100));
 }
 
+/// Fills the window with the smallest writes, and answers them all at once, as a full append does.
+struct WindowRound {
+  static constexpr std::size_t kWriteBytes = 1024;
+  std::size_t bytes = 0;
+  std::size_t measurements = 0;
+
+  WindowRound(WriteWindow& window, WriteWindow::Clock::time_point& now, int latency_ms) {
+    std::vector<bool> measured;
+    for (; !window.is_full(); bytes += kWriteBytes) { measured.push_back(window.sent(kWriteBytes)); }
+    const auto sent_at = now;
+    now += std::chrono::milliseconds(latency_ms);
+    for (const bool is_measured : measured) {
+      if (is_measured) {
+        ++measurements;
+        window.answered(kWriteBytes, sent_at, now);
+      } else {
+        window.answered(kWriteBytes);
+      }
+    }
+  }
+};
+
+TEST(WriteWindow, ABurstOfLateResponsesNarrowsItByWhatTheyWereLate) {
+  WriteWindow window;
+  WriteWindow::Clock::time_point now{std::chrono::hours(1)};
+  const auto part_sent = [&](int latency_ms) {
+    return static_cast<double>(WindowRound(window, now, latency_ms).bytes) / WriteWindow::kBytesMax;
+  };
+  EXPECT_EQ(part_sent(8), 1.0);  // from now on, 36 ms are allowed
+  EXPECT_EQ(part_sent(40), 1.0);
+  EXPECT_NEAR(part_sent(400), 0.9, 0.01);
+  EXPECT_NEAR(part_sent(30), 0.45, 0.01);
+  EXPECT_NEAR(part_sent(8), 0.54, 0.01);
+  EXPECT_EQ(part_sent(8), 1.0);
+}
+
+TEST(WriteWindow, SmallWritesInAPipelineShareTheirMeasurements) {
+  WriteWindow window;
+  WriteWindow::Clock::time_point now{std::chrono::hours(1)};
+  const WindowRound round(window, now, 1);
+  EXPECT_EQ(round.measurements * 32, round.bytes / WindowRound::kWriteBytes);
+  EXPECT_TRUE(window.sent(1)) << "a write with none ahead of it shows how fast the cluster is";
+}
+
 TEST(WriteWindow, ASingleWriteOfAnySizeMayAlwaysFollow) {
   WriteWindow window;
   const WriteWindow::Clock::time_point began{std::chrono::hours(1)};
   for (const int latency_ms : {1, 1000, 100'000}) {
-    window.sent(WriteWindow::kBytesMax);
+    EXPECT_TRUE(window.sent(WriteWindow::kBytesMax));
     EXPECT_TRUE(window.is_full());
     window.answered(WriteWindow::kBytesMax, began, began + std::chrono::milliseconds(latency_ms));
     EXPECT_FALSE(window.is_full());

@@ -1,6 +1,7 @@
 #include "broker/service/quota/write_window.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::broker {
 namespace {
@@ -10,12 +11,26 @@ constexpr std::chrono::milliseconds kQueueTime{20};
 /// Disks and links change, so the fastest write is measured again after this many round trips. It takes six of them to
 /// open the window again.
 constexpr int kRoundTripsMax = 128;
+/// One write is measured for this many bytes.
+constexpr std::size_t kMeasuredEveryBytes = WriteWindow::kBytesMin / 16;
 
 }  // namespace
 
-void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now) {
-  const std::size_t used = in_flight_;
+bool WriteWindow::sent(std::size_t bytes) {
+  const bool is_measured = in_flight_ == 0 || sent_unmeasured_ + bytes >= kMeasuredEveryBytes;
+  sent_unmeasured_ = is_measured ? 0 : sent_unmeasured_ + bytes;
+  used_ = in_flight_ += bytes;
+  return is_measured;
+}
+
+void WriteWindow::answered(std::size_t bytes) {
   in_flight_ -= bytes;
+  answered_unmeasured_ += bytes;
+}
+
+void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now) {
+  answered(bytes);
+  const std::size_t judged = std::exchange(answered_unmeasured_, 0);
   if (sent_at < measured_from_) { return; }
   const Clock::duration latency = now - sent_at;
   if (fastest_ == Clock::duration::zero()) {
@@ -30,9 +45,15 @@ void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::
     measured_from_ = now;
     fastest_ = {};
   } else if (latency > latency_max()) {
-    size_ = std::max(std::min(size_ - std::min(size_, bytes / 2), used), kBytesMin);
-  } else if (2 * used >= size_) {
-    size_ = std::clamp(size_ + bytes, kBytesMin, kBytesMax);
+    // Over a round trip, this takes away the part of the window that only waits, but at most half.
+    const double excess = std::min(std::chrono::duration<double>(latency - latency_max()) / latency, 0.5);
+    const auto less = static_cast<std::size_t>(excess * static_cast<double>(judged));
+    size_ = std::max(std::min(size_ - std::min(size_, less), used_), kBytesMin);
+  } else if (2 * used_ >= size_) {
+    // Likewise, up to twice the window.
+    const double room = std::chrono::duration<double>(latency_max() - latency) / std::max(latency, latency_max() / 2);
+    const auto more = static_cast<std::size_t>(std::min(room, 1.0) * static_cast<double>(judged));
+    size_ = std::clamp(size_ + more, kBytesMin, kBytesMax);
   }
 }
 

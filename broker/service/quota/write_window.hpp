@@ -19,8 +19,11 @@ class WriteWindow {
 
   [[nodiscard]] bool is_full() const { return in_flight_ >= size_; }
 
-  void sent(std::size_t bytes) { in_flight_ += bytes; }
-  /// The write has its response. One that took long narrows the window, and one that was fast widens it.
+  /// True: measure this write's latency. Small writes in a pipeline share a measurement, as the clock is not free.
+  [[nodiscard]] bool sent(std::size_t bytes);
+  /// The write has its response.
+  void answered(std::size_t bytes);
+  /// Likewise, and it was measured. One that took long narrows the window, and one that was fast widens it.
   void answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now);
 
  private:
@@ -28,6 +31,9 @@ class WriteWindow {
   [[nodiscard]] Clock::duration latency_max() const;
 
   std::size_t in_flight_ = 0;
+  std::size_t used_ = 0;  ///< in flight after the last write: responses come in bursts, and then little is
+  std::size_t sent_unmeasured_ = 0;
+  std::size_t answered_unmeasured_ = 0;
   std::size_t size_ = kBytesMax;     ///< until the first response, nothing is known
   Clock::time_point measured_from_;  ///< writes that were sent earlier do not count
   Clock::duration fastest_{};        ///< of the writes that count; zero: none has its response yet

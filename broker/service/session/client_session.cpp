@@ -253,13 +253,16 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
 }
 
 PublishLane::Done ClientSession::holding_quota(std::size_t bytes, std::optional<Limit> table, Done done) {
-  window_.sent(bytes);
+  const auto sent_at = window_.sent(bytes) ? SteadyClock::now() : SteadyClock::time_point();
   fair_.begin_write(bytes);
-  return [weak = weak_from_this(), bytes, table, sent_at = SteadyClock::now(),
-          done = std::move(done)](wire::Outcome outcome) mutable {
+  return [weak = weak_from_this(), bytes, table, sent_at, done = std::move(done)](wire::Outcome outcome) mutable {
     if (const auto self = weak.lock()) {
       --self->in_flight_;
-      self->window_.answered(bytes, sent_at, SteadyClock::now());
+      if (sent_at == SteadyClock::time_point()) {
+        self->window_.answered(bytes);
+      } else {
+        self->window_.answered(bytes, sent_at, SteadyClock::now());
+      }
       self->fair_.end_write(bytes);
       if (const auto* refused = std::get_if<wire::Refused>(&outcome); refused != nullptr && table) {
         self->report(*refused, *table);
