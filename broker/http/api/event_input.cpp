@@ -458,17 +458,18 @@ std::expected<void, std::string> take_body(EventInput& event, std::string_view c
 }
 
 std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const HttpLimits& limits,
-                                                  EventInput shared) {
+                                                  const EventInput& shared) {
   if (json_kind(object) != JsonKind::object) {
     return std::unexpected(
         bad_request("an event must be a JSON object: {\"data\":…}; send each element of an array as one event"));
   }
-  return event_from_members(json_members(object), limits, {}, std::move(shared));
+  return event_from_members(json_members(object), limits, {}, shared);
 }
 
 std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember> members, const HttpLimits& limits,
-                                                     std::span<const std::string_view> others, EventInput shared) {
-  std::expected<JsonEvent, Failure> result(std::in_place, LineKind::event, std::move(shared));
+                                                     std::span<const std::string_view> others,
+                                                     const EventInput& shared) {
+  std::expected<JsonEvent, Failure> result(std::in_place, LineKind::event, shared);
   if (auto taken = take_members(*result, members, limits, others); !taken) {
     result = std::unexpected(std::move(taken.error()));
   }

@@ -76,16 +76,17 @@ struct JsonEvent {
   LineKind kind = LineKind::event;
   EventInput event;
 };
+inline const EventInput kNothingShared{};
 /// Reads an event from a checked JSON object: `{"id":…,"key":…,"headers":{…},"data":…}`. Skips what only the broker
 /// sets, such as `offset`. `shared`: shared_fields() of the request, which hold unless the object says otherwise. The
 /// caller checks the topic.
 [[nodiscard]] std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const HttpLimits& limits,
-                                                                EventInput shared = {});
+                                                                const EventInput& shared = kNothingShared);
 /// The same for an object that is taken apart already. Also skips the members that `others` names.
 [[nodiscard]] std::expected<JsonEvent, Failure> event_from_members(std::span<const JsonMember> members,
                                                                    const HttpLimits& limits,
                                                                    std::span<const std::string_view> others,
-                                                                   EventInput shared = {});
+                                                                   const EventInput& shared = kNothingShared);
 
 /// The payload of an event in JSON: either `data`, a checked value, or `data_base64`. Without a type, the first is
 /// JSON.

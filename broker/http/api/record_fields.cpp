@@ -182,7 +182,8 @@ std::expected<RecordInput, std::string> record_input(std::span<const JsonMember>
   RecordInput record;
   bool has_text_key = false;
   for (const JsonMember& member : members) {
-    has_text_key = has_text_key || (member.name == "key" && json_kind(member.value) != JsonKind::null);
+    has_text_key =
+        has_text_key || (std::string_view(member.name) == "key" && json_kind(member.value) != JsonKind::null);
     if (!is_record_member(member.name) || json_kind(member.value) == JsonKind::null) { continue; }
     if (member.name == "raw_headers") {
       auto headers = parse_raw_headers(member.value);

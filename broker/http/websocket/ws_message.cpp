@@ -330,12 +330,12 @@ std::string other_answer(std::optional<std::uint64_t> rid) {
 
 }  // namespace
 
-WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid, std::optional<Offset> expected) {
+WsOperation publish_of(EventInput&& event, std::optional<std::uint64_t> rid, std::optional<Offset> expected) {
   if (auto checked = check_topic(event.topic); !checked) {
     return WsRefused{rid, {}, bad_request(std::move(checked.error()))};
   }
   const Retry retry = event.id.empty() ? Retry::unsafe : Retry::safe;
-  return WsPublish{.receipt = {.rid = rid, .retry = retry}, .event = std::move(event), .expected = expected};
+  return WsOperation(std::in_place_type<WsPublish>, WsReceipt{.rid = rid, .retry = retry}, std::move(event), expected);
 }
 
 ReadQuery websocket_plan(const HttpLimits& limits) {

@@ -85,7 +85,7 @@ using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsC
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,
                                           const Lineage& lineage = {}, wire::Level level = {});
 /// Publishes this event, whose topic is not checked yet. `expected`: the topic's next offset, if that matters.
-[[nodiscard]] WsOperation publish_of(EventInput event, std::optional<std::uint64_t> rid,
+[[nodiscard]] WsOperation publish_of(EventInput&& event, std::optional<std::uint64_t> rid,
                                      std::optional<Offset> expected);
 /// The defaults of a subscription.
 [[nodiscard]] ReadQuery websocket_plan(const HttpLimits& limits);

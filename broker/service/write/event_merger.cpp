@@ -37,7 +37,7 @@ std::size_t unencoded_bytes(const wire::EventView& event) {
 
 bool EventMerger::wants(const wire::EventView& event, std::size_t in_flight) const {
   return unencoded_bytes(event) <= kMergedEventBytesMax && (in_flight >= kInFlightMin || !queue_.expired()) &&
-         Clock::now() >= paused_until_;
+         (paused_until_ == Clock::time_point() || Clock::now() >= paused_until_);
 }
 
 void EventMerger::publish(const wire::EventView& event, WriteOptions options, Done done) {
