@@ -18,6 +18,7 @@ from .testbed import EXTRA_BOUND_S, P50, P99, Testbed, ask, quantile
 
 REQUESTS, SHARED = "requests/s", "requests for an fsync"
 TOPIC, GROUP = "bench/orders", "/v1/groups/bench"
+THIS_DISK = "this disk"
 SLOW_FSYNC_S, ROUND_TRIP_S = 0.05, 0.02
 # A kind of client. It yields after each of its requests; `name` is its own.
 Kind = Callable[[BrokerClient, str], Iterator[None]]
@@ -111,7 +112,7 @@ def far_apart(trial: Trial) -> Rows:
 
 def tables(_: Namespace) -> list[Table]:
     machines: dict[str, Callable[[Trial], Rows]] = {
-        "this disk": partial(with_fsyncs_of, 0),
+        THIS_DISK: partial(with_fsyncs_of, 0),
         f"fsyncs of {SLOW_FSYNC_S * 1000:g} ms": partial(with_fsyncs_of, SLOW_FSYNC_S),
         f"{ROUND_TRIP_S * 1000:g} ms between members": far_apart,
     }

@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from . import catch_up, compare, groups, peers, programs, start, sustained
+from . import catch_up, compare, groups, mixed, peers, programs, start, sustained
 from .live_generator import COST, SECONDS
 from .live_rows import CONNECTION, FURTHER, WITH_TLS
 from .live_servers import FLOOR, JETSTREAM, NCHAN, WEIR
@@ -79,7 +79,8 @@ PARTS = {
     "delays": "delays --only faults --only limit --events 200000 --lead 45 --seconds 2 --drain 5 --kills 0",
     "groups": f"groups --rounds 1 {only([groups.WAITING])}",
     "sustained": f"sustained {only(['publishing', *READS])}",
-    "flood": "flood --only binary",
+    "mixed": f"mixed --rounds 3 {only([mixed.THIS_DISK])}",
+    "flood": "flood --only binary --rounds 3 --binary-times 2",
 }
 # By the name in docs/images.
 CHARTS = {"flood.svg": "flood/flood_protocols.svg", "compare.svg": "compare/compare_with_ids.svg"}
@@ -231,6 +232,7 @@ def sizes(results: Results) -> str:
 def headline(results: Results) -> str:
     delivery, crowd = results.work(DELIVERY), results.of("live", "a3", WEIR)
     without_leader = median(results.of("failover", "failover", programs.KILL), "time without leader, median ms")
+    of_one_kind, of_all_kinds = (results.of("mixed", mixed.THIS_DISK, row) for row in mixed.LOADS)
 
     def against(name: str, peer: str, figure: str) -> str:
         return ratio(results.of("compare", name, SINGLY), results.of("compare", name, peer), figure) + " ×"
@@ -238,7 +240,11 @@ def headline(results: Results) -> str:
     ours = [
         [
             "the rate that lasts, on default settings: batches of JSON events of 200 bytes, with ids",
-            f"{median(results.flood(), f'last third, {RATE}')} events/s",
+            f"{value(results.flood(), f'last third, {RATE}')} events/s",
+        ],
+        [
+            "requests that share an fsync when publishes, keyed batches, claims and workers mix",
+            f"{ratio(of_all_kinds, of_one_kind, mixed.SHARED)} × those of publishes alone",
         ],
         [
             "from publishing to a WebSocket subscriber, at 1,000 events/s",
