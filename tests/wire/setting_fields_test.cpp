@@ -1,41 +1,42 @@
 // The rows of values/topic_settings.hpp against the schemas, whose verifiers guard the reads by id.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <array>
 #include <cstdint>
 #include <fstream>
 #include <string>
-#include <string_view>
 
 #include "wire/topic_entry.hpp"
 
 namespace weir::wire::test {
 namespace {
 
-/// What stands between the name and the id of a field: `bool = null`.
-std::string type_in_schema(const std::string& schema, const std::string& table, unsigned id) {
+/// What stands before the id of a field: `compact: bool = null`.
+std::string field_in_schema(const std::string& schema, const std::string& table, unsigned id) {
   std::ifstream file("../../wire/" + schema + ".fbs");
   std::string line;
   while (std::getline(file, line) && line != "table " + table + " {") {}
   while (std::getline(file, line) && line != "}") {
     if (const auto end = line.find(" (id: " + std::to_string(id) + ")"); end != std::string::npos) {
-      return line.substr(0, end).substr(line.find(": ") + 2);
+      return line.substr(2, end - 2);
     }
   }
   return "no such field";
 }
 
-TEST(SettingFields, EachRowNamesFieldsOfItsFormInTheSchemas) {
+TEST(SettingFields, EachRowNamesFieldsOfItsNameAndFormInTheSchemas) {
   using enum values::TopicSetting::Form;
   for (const auto& row : values::kSlottedSettings) {
-    SCOPED_TRACE(row.name);
-    const std::string_view nullable = row.form() == number ? "uint64 = null" : "bool = null";
-    const std::string_view type = row.form() == whole ? "Setting" : nullable;
-    EXPECT_EQ(type_in_schema("entry", "TopicChange", row.fields.entry), type);
-    EXPECT_EQ(type_in_schema("state", "Topic", row.fields.state), type);
+    const std::string name(row.name.substr(row.name.find('.') + 1));
+    const char* const nullable = row.form() == number ? "uint64 = null" : "bool = null";
+    const auto is_its_own =
+        testing::MatchesRegex("(keeps_)?" + name + "(_max|_ms)?: " + (row.form() == whole ? "Setting" : nullable));
+    EXPECT_THAT(field_in_schema("entry", "TopicChange", row.fields.entry), is_its_own);
+    EXPECT_THAT(field_in_schema("state", "Topic", row.fields.state), is_its_own);
     if (row.form() == whole) { continue; }
-    EXPECT_EQ(type_in_schema("raft", "TopicChanged", row.fields.answer), type);
-    EXPECT_EQ(type_in_schema("entry", "TopicChange", row.fields.entry + 1U), "bool");
+    EXPECT_THAT(field_in_schema("raft", "TopicChanged", row.fields.answer), is_its_own);
+    EXPECT_EQ(field_in_schema("entry", "TopicChange", row.fields.entry + 1U), "unsets_" + name + ": bool");
   }
 }
 
