@@ -50,7 +50,7 @@ void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::
     const auto less = static_cast<std::size_t>(excess * static_cast<double>(judged));
     size_ = std::max(std::min(size_ - std::min(size_, less), used_), kBytesMin);
   } else if (2 * used_ >= size_) {
-    // Likewise, up to twice the window.
+    // Over a round trip, this at most doubles the window. Growth slows as the latency nears its bound.
     const double room = std::chrono::duration<double>(latency_max() - latency) / std::max(latency, latency_max() / 2);
     const auto more = static_cast<std::size_t>(std::min(room, 1.0) * static_cast<double>(judged));
     size_ = std::clamp(size_ + more, kBytesMin, kBytesMax);
