@@ -44,8 +44,7 @@ broker::NodeConfig SimNode::config() {
   config.random.seed = dice_.number();
   config.packs.builds = 1 + (config.random.seed % 4);
   if (has_small_limits) { draw_small_limits(config); }
-  // With few looks, a read takes a turn for nearly every event, and a group reads thousands ahead.
-  tasks_in_second_max_ = std::clamp<std::uint64_t>(300'000 / config.looks_per_turn, 20'000, 100'000);
+  has_short_turns_ = config.looks_per_turn < broker::kLooksPerTurn;
   world_.adapt(config);
   return config;
 }
@@ -99,7 +98,7 @@ broker::NodeEvents SimNode::events() {
                 const bool blames_itself = text.contains("is damaged") && !world_.had_damaged_pack.contains(this);
                 if (blames_itself && world_.bucket != nullptr) { raise_alarm(text); }
               },
-          .unsettled = [this] { later(0, [this] { node_->settle(); }); },
+          .unsettled = [this] { later(0, [this] { take_turn(); }); },
           .settle_after = [this](std::uint64_t us) { later(us, [this] { node_->settle(); }); }};
 }
 
@@ -313,11 +312,20 @@ void SimNode::run(Timeline::Task task) {
   if (std::ranges::any_of(node().state().shelf()->packs, overtakes)) { world_.on_cuts_overtaken(*this); }
 }
 
-/// Members that answer each other's messages with ever more of them would keep time from passing.
+void SimNode::take_turn() {
+  took_short_turn_ = has_short_turns_;
+  node_->settle();
+}
+
+/// Members that answer each other's messages with ever more of them would keep time from passing. Short turns count
+/// apart: a read takes one for nearly every event, and a lagging lane of a group reads past thousands.
 void SimNode::count_task() {
   const std::uint64_t second = world_.timeline.now_us() / kSecond;
-  if (std::exchange(counted_second_, second) != second) { tasks_in_second_ = 0; }
-  if (++tasks_in_second_ > tasks_in_second_max_) { world_.checkers->verdict.fail(name_ + " is in a storm of tasks"); }
+  if (std::exchange(counted_second_, second) != second) { tasks_in_second_ = short_turns_in_second_ = 0; }
+  ++(std::exchange(took_short_turn_, false) ? short_turns_in_second_ : tasks_in_second_);
+  if (tasks_in_second_ > 20'000 || short_turns_in_second_ > 100'000) {
+    world_.checkers->verdict.fail(name_ + " is in a storm of tasks");
+  }
 }
 
 void SimNode::tick() {

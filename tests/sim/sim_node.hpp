@@ -100,6 +100,7 @@ class SimNode {
   void beware_of(const std::string& text);
   void raise_alarm(const std::string& text);
   void run(Timeline::Task task);
+  void take_turn();
   void count_task();
   void tick();
   [[nodiscard]] broker::NodeConfig config();
@@ -117,7 +118,9 @@ class SimNode {
   wire::Level level_ = wire::kLevelKnown;
   std::uint64_t counted_second_ = 0;
   std::uint64_t tasks_in_second_ = 0;
-  std::uint64_t tasks_in_second_max_ = 0;
+  std::uint64_t short_turns_in_second_ = 0;
+  bool has_short_turns_ = false;
+  bool took_short_turn_ = false;  ///< in the task that is running
   Dice dice_;
   SimClock clock_;
   SimPort port_;
