@@ -72,6 +72,7 @@ enum class Level : std::uint16_t {
   topic_conditions = 8,    ///< TopicChange::expected and must_exist
   refused_commits = 8,     ///< TransactionState::refused
   removed_events = 8,      ///< TopicAction::remove_events
+  dated_erasures = 8,      ///< PackEntry::later_removals_ms
   dedup_rule = 8,          ///< a batch's key has a scope and a window; `forever` is the longest duration
 };
 

@@ -121,7 +121,8 @@ raft::Bytes encode(const PackEntry& entry) {
   const auto recounts = rows.empty() ? 0 : builder.CreateVectorOfStructs(rows);
   builder.Finish(fbs::CreatePackEntry(builder, entry.time_ms, static_cast<fbs::PackAction>(entry.action),
                                       entry.first.value, entry.last.value, compacted, tombstone_topic,
-                                      tombstone_position, entry.compaction.cleaned_to.value, copy, recounts));
+                                      tombstone_position, entry.compaction.cleaned_to.value, copy, recounts,
+                                      entry.later_removals_ms));
   return release(builder);
 }
 
@@ -139,7 +140,8 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
                   .last = raft::Index{table->last()},
                   .compaction = decode_compaction(*table, rules),
                   .copy = decode_copy(*table, rules),
-                  .recounts = decode_recounts(*table, rules)};
+                  .recounts = decode_recounts(*table, rules),
+                  .later_removals_ms = table->later_removals_ms()};
   const bool names_packs =
       entry.action == PackAction::merge || entry.action == PackAction::drop || entry.action == PackAction::store;
   rules.that(table->time_ms().has_value(), "time: present");
@@ -151,6 +153,7 @@ std::expected<PackEntry, Error> decode_pack(const raft::Bytes& data) {
              "last: of all but a mark");
   rules.that(entry.first <= entry.last, "first: at most last");
   rules.that(entry.action == PackAction::merge || entry.compaction == Compaction{}, "compaction: of a merge");
+  rules.that(entry.action == PackAction::erase || entry.later_removals_ms == 0, "later removals: of an erasure");
   if (!rules.hold()) { return rules.error(); }
   return entry;
 }

@@ -63,6 +63,7 @@ struct PackEntry {
   Compaction compaction = {};
   PackCopy copy = {};  ///< of `store`
   std::vector<Recount> recounts = {};
+  std::uint64_t later_removals_ms = 0;  ///< of `erase`: no removal behind `last` is older; 0 = not stated
   friend bool operator==(const PackEntry&, const PackEntry&) = default;
 };
 

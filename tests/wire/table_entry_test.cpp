@@ -550,6 +550,7 @@ TEST(PackEntry, ComesBackAsItWasMade) {
                                        {7, PackAction::archive},
                                        {7, PackAction::archive, {}, raft::Index{9}},
                                        {7, PackAction::erase, {}, raft::Index{9}},
+                                       {7, PackAction::erase, {}, raft::Index{9}, {}, {}, {}, 5},
                                        recount({{3, Offset{5}, -700}, {4, Offset{0}, 12}})};
   for (const PackEntry& entry : entries) {
     const auto bytes = encode(entry);
@@ -583,6 +584,7 @@ TEST(PackEntry, Fault088LiesAreRefused) {
     EXPECT_FALSE(decode_pack(encode(entry)));
   }
   EXPECT_TRUE(refused(PackAction::mark, 0, 9));
+  EXPECT_FALSE(decode_pack(encode(PackEntry{.time_ms = 7, .later_removals_ms = 5}))) << "of no erasure";
   EXPECT_FALSE(decode_pack(encode(PackEntry{7, PackAction::drop, raft::Index{2}, raft::Index{9}, compaction()})));
   for (const PackAction action : {PackAction::cut, PackAction::erase}) {
     EXPECT_TRUE(refused(action, 0, 0));

@@ -132,6 +132,21 @@ class ErasingAtLevel7 : public Erasing {
   ErasingAtLevel7() : Erasing(wire::Level::erased_keys) {}
 };
 
+TEST_F(ErasingAtLevel7, LaterRemovalsWaitFromTheEndOfAnErasureAsOlderMembersHaveIt) {
+  erase_within_ms = 60'000;
+  one.restart();
+  store({"a"});
+  store({"b"});
+  keep(1);
+  one.builds = false;
+  one.pass_ms(erase_within_ms);
+  store({"c"});
+  one.pass_ms(erase_within_ms);
+  one.builds = true;
+  while (one.state().packs().erase_to() == raft::Index{}) { one.pass_ms(10); }
+  EXPECT_EQ(one.state().packs().unerased_since_ms(), one.state().time_ms());
+}
+
 TEST_F(ErasingAtLevel7, WhatItSparesGoesOnceTheLevelRises) {
   one.publish({.events = {{.body = "trimmed"}, {.body = "erased", .key = "ann"}, {.body = "stays"}}});
   one.publish({.events = {{.closes = true}}});
@@ -190,6 +205,42 @@ TEST_F(Erasing, ARemovedEventIsErasedInTimeWithoutAPurge) {
   one.pass_ms(erase_within_ms);
   EXPECT_EQ(waiting(), 0U);
   EXPECT_EQ(one.shelf().packs.events(), 1U);
+}
+
+TEST_F(Erasing, WhatIsRemovedDuringASlowErasureKeepsItsAge) {
+  erase_within_ms = 60'000;
+  one.restart();
+  store({"a", "b"});
+  remove(0);
+  one.builds = false;
+  one.pass_ms(erase_within_ms);
+  store({"c", "d"});
+  remove(2);
+  one.pass_ms(erase_within_ms);
+  one.builds = true;
+  while (one.state().packs().erase_to() == raft::Index{}) { one.pass_ms(10); }
+  ASSERT_EQ(waiting(), 1U);
+  EXPECT_GE(one.node->counters().packs.unerased_ms, erase_within_ms) << "the alert goes on";
+  one.restart();
+  one.pass_ms(erase_within_ms / 4);
+  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(one.node->counters().packs.unerased_ms, 0U);
+}
+
+TEST_F(Erasing, WhatIsRemovedDuringAQuickErasureWaitsForItsOwnTime) {
+  erase_within_ms = 60'000;
+  one.restart();
+  store({"a", "b"});
+  remove(0);
+  one.builds = false;
+  one.pass_ms((erase_within_ms / 2) + 2'000);
+  store({"c", "d"});
+  remove(2);
+  one.builds = true;
+  one.pass_ms(erase_within_ms / 4);
+  EXPECT_EQ(waiting(), 1U) << "steady removals must not rewrite packs without a pause";
+  one.pass_ms(erase_within_ms / 2);
+  EXPECT_EQ(waiting(), 0U);
 }
 
 TEST_F(Erasing, AFloorAmongHolesIsErasedToo) {

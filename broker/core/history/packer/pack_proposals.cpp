@@ -90,6 +90,13 @@ void PackProposals::reset() {
   changes_.clear();
 }
 
+void PackProposals::erase_to(raft::Index index) {
+  if (index <= wanted_.erase_to) { return; }
+  wanted_.erase_to = index;
+  const PackTable& table = state_.packs();
+  wanted_.later_removals_ms = table.last_removal() > index ? table.unerased_since_ms() : now_ms();
+}
+
 void PackProposals::tick() {
   if (!replica_.leads() || state_.level() < wire::Level::packs || disk_.packs() == nullptr) { return; }
   // Until an entry of its own term is applied, a leader may not know all packs.
@@ -292,9 +299,13 @@ void PackProposals::survey(Rewrite rewrite) {
                .horizon = state_.horizon(),
                .rewrite = rewrite};
   const bool is_erasure = rewrite == Rewrite::any_gone;
-  const raft::Index erases = is_erasure && !is_erasure_hindered() ? wanted_.erase_to : raft::Index{};
+  std::optional<wire::PackEntry> erasure;
+  if (is_erasure && !is_erasure_hindered()) {
+    erasure = {
+        .action = wire::PackAction::erase, .last = wanted_.erase_to, .later_removals_ms = wanted_.later_removals_ms};
+  }
   if (is_erasure) { rewritten_to_ = wanted_.erase_to; }
-  with_rules(RuleCopy(state_), [this, rewrite, erases](RuleCopy rules) {
+  with_rules(RuleCopy(state_), [this, rewrite, erasure](RuleCopy rules) {
     // A row that is not built would look empty, and be dropped.
     std::set<std::uint64_t> unbuilt;
     std::size_t built = state_.packs().rows().size();
@@ -310,7 +321,7 @@ void PackProposals::survey(Rewrite rewrite) {
                       std::move(removed), limits_, rewrite);
     in_lane(
         disk_, Lane::building, [survey = std::move(survey)]() mutable { return survey.step(); },
-        scope().guard([this, erases](PackResult<SurveyResult> result) { surveyed(std::move(result), erases); }));
+        scope().guard([this, erasure](PackResult<SurveyResult> result) { surveyed(std::move(result), erasure); }));
   });
 }
 
@@ -327,7 +338,7 @@ std::uint64_t PackProposals::pause_us(std::uint64_t rows) const {
   return std::max((rows + state_.topics().size()) * kPauseUsPerRow, kSurveyPauseUs);
 }
 
-void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases) {
+void PackProposals::surveyed(PackResult<SurveyResult> result, std::optional<wire::PackEntry> erasure) {
   is_surveying_ = false;
   survey_at_us_ = clock_.steady_us() + pause_us(result ? result->rows : 0);
   if (!result) {
@@ -338,7 +349,7 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, raft::Index erases
   }
   changes_.assign(result->changes.begin(), result->changes.end());
   if (result->waits_for_cut) { cut_to(state_.applied_index()); }
-  if (erases != raft::Index{}) { changes_.push_back({.action = wire::PackAction::erase, .last = erases}); }
+  if (erasure) { changes_.push_back(*std::move(erasure)); }
 }
 
 // --- compaction

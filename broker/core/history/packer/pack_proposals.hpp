@@ -46,7 +46,7 @@ class PackProposals : public Task {
   void make_room() { wanted_.room = true; }
   /// Cuts the log up to this entry, rewrites every pack that holds something that was removed by then, and proposes an
   /// ERASE entry. It is done when PackTable::erase_to() has reached it.
-  void erase_to(raft::Index index) { wanted_.erase_to = std::max(wanted_.erase_to, index); }
+  void erase_to(raft::Index index);
 
   /// A purge still compacts.
   void pause_compaction(bool is_paused) { next_compaction_.is_paused = is_paused; }
@@ -69,6 +69,7 @@ class PackProposals : public Task {
     raft::Index cut_to;
     raft::Index beyond;
     raft::Index erase_to;
+    std::uint64_t later_removals_ms = 0;  ///< for the ERASE entry
     bool room = false;
     TopicPositions held = {};
     TopicPositions pressed = {};
@@ -123,7 +124,7 @@ class PackProposals : public Task {
   [[nodiscard]] bool is_erasure_due() const;
   [[nodiscard]] bool is_survey_due() const;
   void survey(Rewrite rewrite);
-  void surveyed(PackResult<SurveyResult> result, raft::Index erases);
+  void surveyed(PackResult<SurveyResult> result, std::optional<wire::PackEntry> erasure);
   /// Runs `survey` once the copy is complete.
   void with_rules(RuleCopy copy, std::move_only_function<void(RuleCopy)> survey);
   /// Returns the pause after a survey that has read so many rows.

@@ -431,8 +431,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
       }
       break;
     case wire::PackAction::erase:
-      tables_.packs.erase(entry.last, applied_index_, time_ms_);
-      follow_erasure(scope());
+      apply_erasure(scope(), entry);
       return;
     case wire::PackAction::store:
       tables_.packs.store(entry.first, {.copy = entry.copy, .stored_at = applied_index_});

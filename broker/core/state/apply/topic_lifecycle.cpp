@@ -289,7 +289,10 @@ void drop_lost_envelopes(const EntryScope& scope) {
   scope.transactions.lose_batches_before(floor_of(kStagingTopic));
 }
 
-void follow_erasure(const EntryScope& scope) {
+void apply_erasure(const EntryScope& scope, const wire::PackEntry& entry) {
+  const bool is_dated = scope.state.level() >= wire::Level::dated_erasures && entry.later_removals_ms != 0;
+  const std::uint64_t since_ms = std::min(is_dated ? entry.later_removals_ms : kNumberLimit, scope.state.time_ms());
+  scope.tables.packs.erase(entry.last, scope.state.applied_index(), since_ms);
   for (const Lifecycle* const table : kLifecycles) { table->at_erasure(scope); }
 }
 

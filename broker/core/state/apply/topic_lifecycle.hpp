@@ -9,6 +9,7 @@
 #include "broker/core/state/apply/reason_erasure.hpp"
 #include "broker/core/state/apply/transaction_rules.hpp"
 #include "broker/core/state/query/state_view.hpp"
+#include "wire/pack_entry.hpp"
 #include "wire/retain_entry.hpp"
 
 namespace weir::broker {
@@ -34,8 +35,8 @@ void end_topics(const EntryScope& scope, const wire::RetainEntry& entry);
 /// Drops the delayed events and staged batches whose envelopes lie below the floors. Only `weir give-up` and a restore
 /// without a lost pack raise those so far.
 void drop_lost_envelopes(const EntryScope& scope);
-/// What was removed must now leave all tables.
-void follow_erasure(const EntryScope& scope);
+/// For an ERASE entry: what was removed must now leave all tables.
+void apply_erasure(const EntryScope& scope, const wire::PackEntry& entry);
 
 /// Removes the dead letters that were replayed to this group. False: there are none.
 bool remove_replays(const EntryScope& scope, std::string_view group);

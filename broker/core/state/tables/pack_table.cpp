@@ -140,11 +140,11 @@ void PackTable::note_removal(raft::Index index, std::uint64_t time_ms) {
   if (unerased_since_ms_ == 0) { unerased_since_ms_ = time_ms; }
 }
 
-void PackTable::erase(raft::Index last, raft::Index index, std::uint64_t time_ms) {
+void PackTable::erase(raft::Index last, raft::Index index, std::uint64_t later_removals_ms) {
   if (last <= erase_to_) { return; }
   erase_to_ = last;
   erase_entry_ = index;
-  unerased_since_ms_ = last_removal_ > last ? time_ms : 0;
+  unerased_since_ms_ = last_removal_ > last ? later_removals_ms : 0;
 }
 
 RowSaving PackTable::begin_saving() const {

@@ -74,6 +74,7 @@ class PackTable {
   [[nodiscard]] raft::Index erase_entry() const { return erase_entry_; }
   /// The log time since which removals have waited for an ERASE entry; 0 = none waits.
   [[nodiscard]] std::uint64_t unerased_since_ms() const { return unerased_since_ms_; }
+  [[nodiscard]] raft::Index last_removal() const { return last_removal_; }
 
   // --- compaction (docs/design/state.md#compaction)
   /// Every event that it has removed was replaced up to here.
@@ -95,7 +96,8 @@ class PackTable {
   void store(raft::Index first, const StoredPack& stored);
   /// The entry at `index` has removed events or claims.
   void note_removal(raft::Index index, std::uint64_t time_ms);
-  void erase(raft::Index last, raft::Index index, std::uint64_t time_ms);
+  /// Removals behind `last` count as waiting since `later_removals_ms`.
+  void erase(raft::Index last, raft::Index index, std::uint64_t later_removals_ms);
 
   // --- checkpoints
   [[nodiscard]] RowSaving begin_saving() const;
