@@ -42,6 +42,13 @@ function apply(rows, event) {
   return changeOf(event, previous);
 }
 
+/**
+ * In another epoch, another event may have the same position and time.
+ * @param {WeirEvent} event
+ */
+const identityOf = ({position, time, id, headers, contentType, text, data}) =>
+  JSON.stringify([position, time, id, headers, contentType, text ?? base64Of(data)]);
+
 /** @param {Rows} before @param {Rows} after */
 function changesBetween(before, after) {
   const changes = [];
@@ -50,8 +57,7 @@ function changesBetween(before, after) {
   }
   for (const [name, event] of after) {
     const previous = before.get(name);
-    // In another epoch, another event may have the same position.
-    if (previous?.position !== event.position || previous.time !== event.time) changes.push(changeOf(event, previous));
+    if (!previous || identityOf(previous) !== identityOf(event)) changes.push(changeOf(event, previous));
   }
   return changes;
 }

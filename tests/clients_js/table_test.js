@@ -136,6 +136,20 @@ test("a reload that meets a gap starts again, and shows nothing of itself", asyn
   assert.deepEqual(server.asked.map(({query}) => query.get("from")), ["state", "state", "state"]);
 });
 
+test("a reload tells events apart that have the same position and time", async (t) => {
+  const gap = {control: "gap", missing: {from_position: 6, to_position: 6}, cursor: "eaaaaaaaa.6"};
+  const caughtUp = {control: "caught-up", cursor: "eaaaaaaaa.9"};
+  const text = {content_type: "text/plain"};
+  const [zero, one] = [{data_base64: "AA=="}, {data_base64: "AQ=="}];
+  const rows = [{}, {}, text, {}, {}, {}].map((type, n) => ({...eventAt(n + 1), key: `k${n}`, ...zero, ...type}));
+  const others = [{}, one, one, {id: "x"}, {headers: {h: "v"}}, {content_type: "image/png"}];
+  const streams = [[...rows, caughtUp, gap], [...rows.map((row, n) => ({...row, ...others[n]})), caughtUp]];
+  const server = await startServer(t, (response, _, count) => streams[count - 1].forEach(stream(response)));
+  const {calls, live} = watch(t, connect({servers: server.address}), "a");
+  await waitUntil(() => live.length === 3, () => `the reload: ${live}`);
+  assert.deepEqual(calls.slice(1).flat().map(([key]) => key), ["k1", "k2", "k3", "k4", "k5"]);
+});
+
 test("a table ends", async (t) => {
   const caughtUp = {control: "caught-up", cursor: "eaaaaaaaa.0"};
   const tableOf = async (answer, options) => {

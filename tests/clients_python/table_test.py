@@ -174,6 +174,15 @@ class Tables:
         self.assertEqual(self.calls, [[("old", None, b"")], [("old", b"", None), ("new", None, b"")]])
         self.assertEqual([both_clients.query_of(call)["from"] for call in self.proxy.asked()], ["state"] * 3)
 
+    def test_a_reload_tells_events_apart_that_have_the_same_position_and_time(self) -> None:
+        others = [{}, {"data_base64": "AQ=="}, {"id": "x"}, {"headers": {"h": "v"}}, {"content_type": "image/png"}]
+        rows = [row(number, f"k{number}") for number in range(1, 6)]
+        changed = [each | other for each, other in zip(rows, others)]
+        self.proxy.behaviour = one_after_the_other(streaming(*rows, CAUGHT_UP, GAP), streaming(*changed, CAUGHT_UP))
+        self.watch(self.proxy.address, "a")
+        self.wait(lambda: len(self.live) == 3)
+        self.assertEqual([key for call in self.calls[1:] for key, _, _ in call], ["k2", "k3", "k4", "k5"])
+
     def test_it_cannot_be_read_before_it_is_loaded(self) -> None:
         self.proxy.behaviour = lambda call: call.problem(403, "forbidden", False)
         table = self.client.table("a")

@@ -47,12 +47,16 @@ def apply(rows: dict[Row, Event], event: Event) -> Change | None:
     return Change(*row, event, previous)
 
 
+def identity_of(event: Event) -> tuple[object, ...]:
+    """In another epoch, another event may have the same position and time."""
+    return event.position, event.time, event.id, event.headers, event.content_type, event.raw
+
+
 def changes_between(before: Mapping[Row, Event], after: Mapping[Row, Event]) -> list[Change]:
     changes = [Change(old.topic, key_of(old), None, old) for row, old in before.items() if row not in after]
     for row, event in after.items():
         previous = before.get(row)
-        # In another epoch, another event may have the same position.
-        if previous is None or (previous.position, previous.time) != (event.position, event.time):
+        if previous is None or identity_of(previous) != identity_of(event):
             changes.append(Change(event.topic, key_of(event), event, previous))
     return changes
 
