@@ -58,6 +58,9 @@ class Island:
         return self
 
     def __exit__(self, *_):
+        # The kernel frees a namespace some time after its last process, and the next island needs these names.
+        for name in ("clients", "members"):
+            ip("link", "delete", name)
         self.holder.kill()
         self.holder.wait()
         self.holder.stdout.close()
