@@ -26,7 +26,7 @@ Packing::Packing(const Uses& uses)
 
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
-              [this] { return node_.trimming.has_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
+              [this] { return node_.trimming.may_have_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
           .is_behind = [this] { return backlog_.is_behind(); },
           .turn = [this] { return turn_to_build(); },
           .built = [this](const BuiltPack& pack) { comparison_.built(pack); },

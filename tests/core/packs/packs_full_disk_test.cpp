@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "raft/random.hpp"
@@ -64,6 +65,20 @@ TEST_F(FullDiskPacks, AreRewrittenForAThirdThatIsGoneOnlyOnceTheDiskIsFull) {
   one_.pass_ms(20'000);
   EXPECT_LT(one_.store().packs()->bytes(), before * 7 / 10);
   EXPECT_EQ(one_.shelf().packs.events(), 10U);
+}
+
+TEST_F(FullDiskPacks, AreWrittenOnlyOnceWhatTheOneBeforeReplacesHasGone) {
+  share_packs({"a", "b", "c"});
+  one_.pass_ms(5'000);
+  fill();
+  change("b", wire::TopicAction::remove);
+  std::size_t most_files = 0;
+  for (int tick = 0; tick < 2'000; ++tick) {
+    one_.pass_ms(10);
+    most_files = std::max(most_files, one_.store().packs()->files().size());
+  }
+  ASSERT_EQ(one_.shelf().packs.events(), 10U);
+  EXPECT_EQ(most_files, 6U);
 }
 
 TEST_F(FullDiskPacks, ThatFreeMostAreRewrittenFirst) {

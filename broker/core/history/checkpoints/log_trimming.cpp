@@ -190,6 +190,7 @@ void LogTrimming::free_packed() {
   const std::uint64_t log_bytes = disk_.log_bytes();
   if (log_bytes >= std::exchange(log_bytes_seen_, log_bytes) + kBusyLogBytes && has_room) { return; }
   const StateNeeds wanted = state_.needs();
+  shelf_seen_ = state_.shelf();
   const StateNeeds* const saved = checkpoints_.needs(checkpoints_.newest());
   const StateNeeds* const sent = checkpoints_.needs(disk_.snapshot_index());
   const auto has_all = [&](const StateNeeds* needs) {

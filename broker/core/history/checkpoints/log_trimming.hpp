@@ -46,7 +46,10 @@ class LogTrimming : public Task {
   [[nodiscard]] bool serves_download() const;
 
   void tick() override;
-  [[nodiscard]] bool has_packed_to_free() const { return has_packed_to_free_; }
+  /// Files that packs have replaced are still on disk, or tick() has yet to look: several packs fit between two ticks.
+  [[nodiscard]] bool may_have_packed_to_free() const {
+    return has_packed_to_free_ || shelf_seen_.lock() != state_.shelf();
+  }
   /// The disk has little room. Frees what retention and removals have taken now, and not only with the next file. Also
   /// frees the entries without events that are written meanwhile. Call it before each tick() while that lasts.
   void free_space();
@@ -93,7 +96,9 @@ class LogTrimming : public Task {
   const Clock& clock_;
   Life& life_;
   const LocalState& state_;
-  std::uint64_t log_bytes_seen_ = 0;  ///< when free_packed() last looked
+  // When free_packed() last looked.
+  std::uint64_t log_bytes_seen_ = 0;
+  std::weak_ptr<const Shelf> shelf_seen_;
   LogHolds holds_;
   raft::Index kept_from_;  ///< what first_to_keep() said when trim() last ran
   bool has_packed_to_free_ = false;
