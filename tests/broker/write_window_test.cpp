@@ -116,6 +116,25 @@ TEST(WriteWindow, ABurstOfLateResponsesNarrowsItByWhatTheyWereLate) {
   EXPECT_EQ(part_sent(8), 1.0);
 }
 
+TEST(WriteWindow, BurstsWithPausesBetweenThemKeepIt) {
+  WriteWindow window;
+  WriteWindow::Clock::time_point now{std::chrono::hours(1)};
+  for (int burst = 0; burst < 20; ++burst) {
+    now += std::chrono::seconds(1);
+    EXPECT_EQ(WindowRound(window, now, 2).bytes, WriteWindow::kBytesMax) << burst;
+  }
+}
+
+TEST(WriteWindow, TheFirstWriteAfterAPauseShowsThatTheClusterHasBecomeSlow) {
+  WriteWindow window;
+  WriteWindow::Clock::time_point now{std::chrono::hours(1)};
+  EXPECT_EQ(WindowRound(window, now, 2).bytes, WriteWindow::kBytesMax);
+  now += std::chrono::minutes(1);
+  for (int round = 0; round < 3; ++round) {
+    EXPECT_EQ(WindowRound(window, now, 200).bytes, WriteWindow::kBytesMax) << round;
+  }
+}
+
 TEST(WriteWindow, SmallWritesInAPipelineShareTheirMeasurements) {
   WriteWindow window;
   WriteWindow::Clock::time_point now{std::chrono::hours(1)};

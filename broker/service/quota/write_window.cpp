@@ -17,6 +17,7 @@ constexpr std::size_t kMeasuredEveryBytes = WriteWindow::kBytesMin / 16;
 }  // namespace
 
 bool WriteWindow::sent(std::size_t bytes) {
+  if (in_flight_ == 0) { is_next_first_ = true; }
   const bool is_measured = in_flight_ == 0 || sent_unmeasured_ + bytes >= kMeasuredEveryBytes;
   sent_unmeasured_ = is_measured ? 0 : sent_unmeasured_ + bytes;
   used_ = in_flight_ += bytes;
@@ -31,15 +32,16 @@ void WriteWindow::answered(std::size_t bytes) {
 void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now) {
   answered(bytes);
   const std::size_t judged = std::exchange(answered_unmeasured_, 0);
+  const bool is_first = std::exchange(is_next_first_, false);
   if (sent_at < measured_from_) { return; }
   const Clock::duration latency = now - sent_at;
-  if (fastest_ == Clock::duration::zero()) {
+  if (fastest_ == Clock::duration::zero() || (is_first && is_outdated(now))) {
     measured_from_ = sent_at;
     fastest_ = latency;
   }
   fastest_ = std::min(fastest_, latency);
 
-  if (now - measured_from_ > kRoundTripsMax * latency_max()) {
+  if (is_outdated(now)) {
     // Only a write with none of its own connection ahead of it shows how fast the cluster is.
     size_ = 1;
     measured_from_ = now;
@@ -55,6 +57,10 @@ void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::
     const auto more = static_cast<std::size_t>(std::min(room, 1.0) * static_cast<double>(judged));
     size_ = std::clamp(size_ + more, kBytesMin, kBytesMax);
   }
+}
+
+bool WriteWindow::is_outdated(Clock::time_point now) const {
+  return now - measured_from_ > kRoundTripsMax * latency_max();
 }
 
 WriteWindow::Clock::duration WriteWindow::latency_max() const {

@@ -27,6 +27,8 @@ class WriteWindow {
   void answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now);
 
  private:
+  /// The fastest write must be measured again.
+  [[nodiscard]] bool is_outdated(Clock::time_point now) const;
   /// A write that takes longer has waited in a queue that the pipeline does not need.
   [[nodiscard]] Clock::duration latency_max() const;
 
@@ -37,6 +39,7 @@ class WriteWindow {
   std::size_t size_ = kBytesMax;     ///< until the first response, nothing is known
   Clock::time_point measured_from_;  ///< writes that were sent earlier do not count
   Clock::duration fastest_{};        ///< of the writes that count; zero: none has its response yet
+  bool is_next_first_ = false;       ///< the next measured response is for a write that had none ahead of it
 };
 
 }  // namespace weir::broker
