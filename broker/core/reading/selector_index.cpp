@@ -55,7 +55,7 @@ std::pair<SelectorIndex::Shape, SelectorIndex::Row> SelectorIndex::place_of(cons
 void SelectorIndex::add(const Selector& selector, std::uint64_t number) {
   for (const Pattern& pattern : selector.patterns) {
     const auto [shape, row] = place_of(pattern, number);
-    shapes_[shape].insert(row);
+    shapes_[shape].put(row);
   }
 }
 
@@ -76,7 +76,8 @@ void SelectorIndex::find(std::string_view whole_topic, std::vector<std::uint64_t
   const auto search = [&](const Shape& from, const Shape& end) {
     for (auto each = shapes_.lower_bound(from); each != shapes_.end() && each->first < end; ++each) {
       const std::uint64_t hash = each->first.hash_of(hashes.all());
-      for (auto row = each->second.lower_bound({hash, 0}); row != each->second.end() && row->first == hash; ++row) {
+      const BlockSet<Row>& rows = each->second;
+      for (auto row = rows.lower_bound(Row{hash, 0}); row != rows.end() && row->first == hash; ++row) {
         found.push_back(row->second);
       }
     }

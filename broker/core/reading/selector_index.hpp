@@ -1,19 +1,19 @@
 // Finds the selectors that may want a topic. Each is known by a number. Patterns are grouped by their shape, which says
-// where their wildcards are, and known there by the hash of their other levels. So a pattern takes 48 bytes, and a
-// search one lookup for each shape that fits the topic's depth. Deterministic; one thread at a time.
+// where their wildcards are, and known there by the hash of their other levels. So a pattern takes about 18 bytes, and
+// a search one lookup for each shape that fits the topic's depth. Deterministic; one thread at a time.
 #pragma once
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/core/ports/reading.hpp"
+#include "broker/core/state/tables/topics/block_set.hpp"
 
 namespace weir::broker {
 
@@ -39,7 +39,7 @@ class SelectorIndex {
 
   [[nodiscard]] static std::pair<Shape, Row> place_of(const Pattern& pattern, std::uint64_t number);
 
-  std::map<Shape, std::set<Row>> shapes_;
+  std::map<Shape, BlockSet<Row>> shapes_;
 };
 
 }  // namespace weir::broker

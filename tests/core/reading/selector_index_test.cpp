@@ -39,5 +39,22 @@ TEST(SelectorIndex, FindsWhatAskingEachSelectorFinds) {
   }
 }
 
+TEST(SelectorIndex, FindsEveryOneOfACrowdThatSharesATopic) {
+  const std::vector<Selector> topics{selector_of({"a"}), selector_of({"b"}), selector_of({"c"})};
+  SelectorIndex index;
+  for (std::uint64_t number = 0; number < 3'000; ++number) { index.add(topics[number % 3], number); }
+  std::vector<std::uint64_t> expected;
+  for (std::uint64_t number = 1; number < 3'000; number += 3) {
+    if (number > 1'000 && number < 2'000) {
+      index.remove(topics[1], number);
+    } else {
+      expected.push_back(number);
+    }
+  }
+  std::vector<std::uint64_t> found;
+  index.find("b", found);
+  EXPECT_EQ(found, expected);
+}
+
 }  // namespace
 }  // namespace weir::broker::test
