@@ -129,8 +129,11 @@ class Finding(CommandCase):
     def test_an_event_is_removed_after_a_question(self):
         self.publish(range(3))
         self.open(f"topics/{self.topic}")
+        # A busy browser is late with the event at which a closed dialog leaves the page.
+        self.browser.run("HTMLDialogElement.prototype.remove = () => {}")
         self.remove("0", "Cancel")
         self.browser.press("dialog.event button", "Close")
+        self.assertFalse(self.browser.run("return document.querySelector('dialog.event').checkVisibility()"))
         self.remove("1")
         self.browser.wait_for_text("#events", f"{self.topic} 1 was removed")
         self.shows(2, 0, 2)

@@ -113,8 +113,9 @@ class Browser:
         return text
 
     def press(self, selector, text):
-        """Clicks the first such element whose text begins so, once it is there."""
+        """Clicks the first such element whose text begins so, once it is there. Nobody can click in a closed dialog."""
         script = """const found = [...document.querySelectorAll(arguments[0])]
+            .filter((one) => !one.closest("dialog:not([open])"))
             .find((one) => one.textContent.startsWith(arguments[1]) && !one.disabled);
             found?.click();
             return Boolean(found);"""
