@@ -21,7 +21,7 @@ from weir.producer import Producer
 from weir.rows import Change
 from weir.transport import Answer
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "Answer",
