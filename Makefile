@@ -17,7 +17,7 @@ SWEEP_SEEDS ?= 1-1000
 # make s3: the real servers to test against.
 S3_SERVERS ?= garage seaweedfs
 # make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`.
-RELEASE ?= afda9e1
+RELEASE ?= a34a051
 ifdef WEIR_RELEASED_BINARY
 export override WEIR_RELEASED_BINARY := $(abspath $(WEIR_RELEASED_BINARY))
 endif
