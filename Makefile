@@ -181,7 +181,7 @@ release-check: ## all long checks, for hours; goes on where it was stopped: make
 	@.ci/release_check build/release-check/after-$(RELEASE) $(CHECKS)
 
 bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark of bench/README.md
-	cmake --build --preset release --target slow_machine weir_peers floor_bench live_bench storage_bench ids_bench retention_bench
+	cmake --build --preset release --target slow_machine weir_peers live_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
 
 figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; 40 minutes, as root

@@ -3,7 +3,7 @@ find_package(fmt REQUIRED)
 # `weir bench`: drives a cluster from outside and counts. Part of the one binary.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 # broker/CMakeLists.txt compiles command.cpp with the other commands.
-list(FILTER sources EXCLUDE REGEX "(_bench|/command)\\.cpp$")
+list(FILTER sources EXCLUDE REGEX "/command\\.cpp$")
 add_library(weir_bench STATIC ${sources})
 weir_compile_in_groups(weir_bench)
 weir_use_headers(boost weir_bench)
@@ -26,17 +26,6 @@ add_executable(live_bench ${live_sources})
 weir_compile_in_groups(live_bench ${CMAKE_CURRENT_SOURCE_DIR}/live)
 target_link_libraries(live_bench PRIVATE weir_options weir_bench OpenSSL::SSL Threads::Threads)
 
-# Parts by themselves.
-add_executable(storage_bench EXCLUDE_FROM_ALL storage_bench.cpp)
-target_link_libraries(storage_bench PRIVATE weir_options weir_storage)
-# In every build: the tests of bench/run need it.
-add_executable(floor_bench floor_bench.cpp)
-target_link_libraries(floor_bench PRIVATE weir_options Threads::Threads)
-add_executable(ids_bench EXCLUDE_FROM_ALL ids_bench.cpp)
-target_link_libraries(ids_bench PRIVATE weir_options weir_core)
-add_executable(retention_bench EXCLUDE_FROM_ALL retention_bench.cpp)
-target_link_libraries(retention_bench PRIVATE weir_options weir_storage Threads::Threads)
-
 # The hot paths one by one, without a cluster: weir_micro --benchmark_filter=NAME. The binary alone builds without it.
 if(WEIR_BUILD_TESTS)
   find_package(benchmark REQUIRED)
@@ -46,5 +35,5 @@ if(WEIR_BUILD_TESTS)
   weir_compile_in_groups(weir_micro ${CMAKE_CURRENT_SOURCE_DIR}/micro)
   target_link_libraries(weir_micro PRIVATE weir_options weir_broker weir_bench simdjson::simdjson
                         benchmark::benchmark_main)
-  add_dependencies(weir_extras weir_peers storage_bench ids_bench retention_bench weir_micro)
+  add_dependencies(weir_extras weir_peers weir_micro)
 endif()

@@ -8,8 +8,8 @@ from statistics import median
 
 from cluster import die_with_parent, wait_until
 
-from .history import BOUND_S, PACK_SOON, restart, wait_until_packed
-from .kafka import CONSUMER_SETTINGS, KCAT, ORDER_LINES, open_kafka_ports, orders
+from .kcat import CONSUMER_SETTINGS, KCAT, ORDER_LINES, open_kafka_ports, orders
+from .packing import BOUND_S, PACK_SOON, restart, wait_until_packed
 from .plan import Failed, Figures, Rows, Step, Table, Trial, single
 from .testbed import CPU, EXTRA_BOUND_S, NO_PACKS, RATE, Testbed, ask, client_environment, cpu_seconds, figures_of
 

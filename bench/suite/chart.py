@@ -1,5 +1,5 @@
-"""Draws charts as SVG. Bar charts show the events per second of each broker. Curves show how figures change with one
-quantity. A thin line at each bar or point spans the worst and the best round. Timelines show each round as a line."""
+"""Draws charts as SVG. Bar charts show the events per second of each broker; a thin line spans the worst and the best
+round. Timelines show each round as a line."""
 
 from collections.abc import Sequence
 from xml.sax.saxutils import escape
@@ -63,55 +63,9 @@ def bars(table: Table, samples: Samples) -> str:
     return document(height, f"{figure}: {table.title}", [*parts, *legend(height - 24)])
 
 
-PANEL = 170
 PANEL_LEFT = 60
 PANEL_GAP = 50
 COLORS = (ON_DISK, NOT_ON_DISK)
-
-
-def panel(name: str, values: Sequence[Spread | None], top: int, color: str) -> list[str]:
-    """Draws one figure. `values` has one for each place, None where it is unknown. The axis begins at 0."""
-    most = max((value[2] for value in values if value), default=0) or 1
-    step = (WIDTH - 2 * PANEL_LEFT) / max(1, len(values) - 1)
-
-    def place(number: int, value: float) -> tuple[float, float]:
-        return PANEL_LEFT + number * step, top + PANEL * (1 - value / most)
-
-    base = top + PANEL
-    parts = [
-        f'<text x="16" y="{top - 18}" font-weight="bold" fill="{color}">{escape(name)}</text>',
-        f'<line x1="{PANEL_LEFT}" x2="{WIDTH - PANEL_LEFT}" y1="{base}" y2="{base}" stroke="{TEXT}"/>',
-    ]
-    known = [(number, value) for number, value in enumerate(values) if value]
-    line = " ".join("{:.1f},{:.1f}".format(*place(number, value[0])) for number, value in known)
-    parts.append(f'<polyline points="{line}" fill="none" stroke="{color}" stroke-width="2"/>')
-    for number, (middle, low, high) in known:
-        x, y = place(number, middle)
-        ends = [place(number, end)[1] for end in (low, high)]
-        parts.append(f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{ends[0]:.1f}" y2="{ends[1]:.1f}" stroke="{TEXT}"/>')
-        parts.append(f'<circle cx="{x:.1f}" cy="{y:.1f}" r="4" fill="{color}"/>')
-        parts.append(
-            f'<text x="{x:.1f}" y="{ends[1] - 6:.1f}" text-anchor="middle" font-size="11">{shown(middle)}</text>'
-        )
-    return parts
-
-
-def curve(table: Table, samples: Samples) -> str:
-    """Draws one panel for each relative figure, with the rows along the x axis."""
-    places = table.rows
-    parts: list[str] = []
-    top = TOP + 24
-    for figure, color in zip(table.relative, COLORS):
-        parts += panel(figure, [spread_of(samples.get(row, {}), figure) for row in places], top, color)
-        top += PANEL + PANEL_GAP
-    step = (WIDTH - 2 * PANEL_LEFT) / max(1, len(places) - 1)
-    y = top - PANEL_GAP + 18
-    for number, words in enumerate(places):
-        parts.append(f'<text x="{PANEL_LEFT + number * step:.1f}" y="{y}" text-anchor="middle">{escape(words)}</text>')
-    parts.append(f'<text x="{WIDTH / 2}" y="{y + 22}" text-anchor="middle">{escape(table.title)}</text>')
-    return document(y + 34, f"Publishing, by {table.title}", parts)
-
-
 TIMELINE = 110
 Points = Sequence[Sequence[float]]
 

@@ -13,12 +13,14 @@ from cluster import Broker
 from websocket_client import WebSocket
 
 from . import packages, peers
-from .clients import CLIENT_CPU, PROGRAMS, install_nats
-from .packages import ROOT
+from .packages import PEERS, ROOT
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn
 from .testbed import EXTRA_BOUND_S, RATE, Testbed, ask, generate, memory_bytes
 
 TOPIC = "bench"
+CLIENT_CPU = "client cpu s/M"
+NATS_PACKAGE = "nats@2.29.3"
+PROGRAMS = ROOT / "bench" / "clients"
 WORKERS = (16, 4)
 KEYS, PAYLOAD_BYTES, FILL_BATCH = 10_000, 128, 5000
 # The most that a WebSocket may have in progress.
@@ -129,7 +131,8 @@ def on_the_earlier_release(checkout: Path, trial: Trial) -> Rows:
 
 
 def on_nats(trial: Trial) -> Rows:
-    client = ["--nats", install_nats(), "--backlog", trial.options.events, "--payload", PAYLOAD_BYTES]
+    package = packages.from_npm(PEERS, NATS_PACKAGE)
+    client = ["--nats", package, "--backlog", trial.options.events, "--payload", PAYLOAD_BYTES]
     with peers.Servers(trial.options.dir, packages.nats()) as servers:
         leader = peers.Nats().start(servers)
         for number, row in enumerate(in_turn(trial.rows, trial.round_number)):

@@ -17,9 +17,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import chart, clients, compare, console, curves, delays, groups, history, memory, neighbours, overload, programs
-from . import backlog, backwards, bucket, expiry, kafka, keys, presence, rates, scale, speed, start, sustained, tables
-from . import accounting, live, mixed, outliving, rebalance, removal, tenants, transactions, users
+from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, programs, rates, removal, scale
+from . import start, sustained, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -27,39 +26,20 @@ BENCHMARKS = (
     rates.STANDARD,
     rates.RATES,
     rates.COSTS,
-    speed.SPEED,
     mixed.MIXED,
     live.LIVE,
     sustained.SUSTAINED,
     sustained.FLOOD,
-    curves.CURVES,
     compare.COMPARE,
-    clients.CLIENTS,
-    kafka.KAFKA,
-    transactions.TRANSACTIONS,
-    rebalance.REBALANCE,
     groups.GROUPS,
     delays.DELAYS,
     memory.MEMORY,
-    users.USERS,
-    accounting.ACCOUNTING,
     programs.FAILOVER,
-    neighbours.NEIGHBOURS,
-    overload.OVERLOAD,
-    console.CONSOLE,
     start.START,
     outliving.OUTLIVING,
-    history.HISTORY,
-    backlog.BACKLOG,
     bucket.BUCKET,
-    keys.KEYS,
     removal.REMOVING,
     scale.SCALE,
-    expiry.EXPIRY,
-    backwards.BACKWARDS,
-    presence.PRESENCE,
-    tenants.TENANTS,
-    programs.STORAGE,
 )
 METHODS = ROOT / "bench" / "methods"
 # The cluster's harness asserts what it waits for.
@@ -203,8 +183,7 @@ class Session:
                 runs = [run for run in self.runs if "timeline" in run and run["row"] in table.rows]
                 (out / f"{name}_{table.name}.svg").write_text(chart.timelines(table, runs, str(self.binaries[0])))
             elif table.chart and (samples := self.samples[0][table.name]):
-                draw = chart.bars if table.chart == "bars" else chart.curve
-                (out / f"{name}_{table.name}.svg").write_text(draw(table, samples))
+                (out / f"{name}_{table.name}.svg").write_text(chart.bars(table, samples))
 
 
 def run(benchmark: Benchmark, options: argparse.Namespace) -> Session:

@@ -56,7 +56,7 @@ class Table:
     relative: Sequence[str] = ()  # figures that are also shown as a multiple of the first row's
     upright: bool = False  # few rows with many figures: print a column for each row
     notes: Mapping[str, str] = field(default_factory=dict)  # a text for each row; that of `title` heads their column
-    chart: Literal["bars", "curve", "timeline", None] = None
+    chart: Literal["bars", "timeline", None] = None
     first_binary_only: bool = False  # its rows are compared with each other, and not with --against
 
     @property

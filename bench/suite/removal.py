@@ -7,8 +7,9 @@ from statistics import median
 
 from cluster import Broker
 
-from .history import BATCHES, PACK_SOON, wait_until_packed
+from .packing import PACK_SOON, wait_until_packed
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn, single
+from .rates import BATCHES
 from .testbed import CPU, NO_PACKS, RATE, Testbed, ask
 
 SHORT, REMOVALS, PAGES, BATCH = 1000, 200, 200, 1000
@@ -68,7 +69,7 @@ def beside(trial: Trial) -> Rows:
                 remove_chat(node, trial.options.waiting)
             starts = (page * trial.options.waiting // PAGES for page in range(PAGES))
             pages = [microseconds(node, "GET", f"/v1/events/other?from={start}&limit={BATCH}") for start in starts]
-            published = bed.measure(f"pub {BATCHES} --topic load --payload 16")
+            published = bed.measure(f"{BATCHES} --topic load --payload 16")
         yield row, {PAGE: median(pages), PUBLISHING: published[RATE], CPU: published[CPU]}
 
 

@@ -8,7 +8,7 @@ from functools import partial
 
 from cluster import Broker, wait_until
 
-from .history import PACK_SOON, restart, wait_until_packed
+from .packing import PACK_SOON, restart, wait_until_packed
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .testbed import MIB, NO_PACKS, Testbed, ask, client_environment, memory_bytes
 

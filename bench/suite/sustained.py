@@ -15,7 +15,7 @@ from broker_client import BrokerClient
 from cluster import die_with_parent, wait_until
 
 from . import catch_up
-from .kafka import KCAT, open_kafka_ports, orders
+from .kcat import KCAT, open_kafka_ports, orders
 from .pauses import Pauses
 from .plan import Benchmark, Failed, Figures, Table, Trial, single
 from .testbed import CPU, FILL_BOUND_S, MIB, RATE, Testbed, ask, client_environment, meanwhile, quantile

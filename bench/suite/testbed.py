@@ -176,7 +176,7 @@ class Testbed(Cluster):
     def command(self, load: str) -> list[str]:
         return [str(self.trial.weir), "bench", *load.split(), "--json", *self.connect]
 
-    def run(self, load: str, seconds: float | None = None, warm_up: float | None = None, nice: int = 0) -> Run:
+    def run(self, load: str, seconds: float | None = None, warm_up: float | None = None) -> Run:
         """`load` has the arguments of `weir bench`. The times default to the options."""
         options = self.trial.options
         seconds = options.seconds if seconds is None else seconds
@@ -184,7 +184,7 @@ class Testbed(Cluster):
             times = f"--seconds {EXTRA_BOUND_S}"
         else:
             times = f"--seconds {seconds} --warm-up {options.warm_up if warm_up is None else warm_up}"
-        return generate(self.trial, ["nice", "-n", nice, *self.command(f"{load} {times}")], seconds)
+        return generate(self.trial, self.command(f"{load} {times}"), seconds)
 
     def measure(self, load: str) -> Figures:
         return figures_of(self.run(load))

@@ -14,7 +14,3 @@ if(NOT WEIR_SANITIZE STREQUAL "thread")
 else()
   weir_skipped_test(bench_micro "one thread has no races, and needs ten minutes under tsan")
 endif()
-# A small log, not flushed: that dropping bounds the disk, and that the figures come out.
-add_test(NAME bench_retention CONFIGURATIONS extras COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/retention_test.py)
-set_tests_properties(bench_retention PROPERTIES TIMEOUT 120 LABELS extras
-                     ENVIRONMENT "WEIR_RETENTION_BENCH=$<TARGET_FILE:retention_bench>;PYTHONDONTWRITEBYTECODE=1")

@@ -16,8 +16,7 @@ from unittest import mock
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 
-from suite import chart, curves, delays, figures, main, overload, packages, pauses, peers, published, start, tables
-from suite import programs, timeline
+from suite import chart, delays, figures, main, packages, pauses, peers, programs, published, start, tables, timeline
 from suite.plan import Failed, Place, Ratio, Table, single
 from suite.testbed import CPU, P99, RATE, disk_bytes, figures_of, meanwhile
 
@@ -97,8 +96,8 @@ class Rounds(unittest.TestCase):
         self.assertRegex(session.text(), r"\| a +\| events/s +\| 4.50 \[1-8\] +\| 7 +\| 1.14 +\|(?s:.*)Failed.*told to")
 
     def test_only_keeps_the_row_that_others_are_compared_with(self):
-        self.assertEqual(plan("curves", "--only", "65,536"), {"payload": ["64", "65,536"]})
-        self.assertEqual(plan("curves", "--only", "replicas"), {"replicas": ["1", "3", "5"]})
+        self.assertEqual(plan("costs", "--only", "two flushes"), {"durability": ["one flush", "two flushes"]})
+        self.assertEqual(plan("costs", "--only", "duplicates"), {"duplicates": ["none", "10 %"]})
         self.assertEqual(plan("standard", "--only", "HTTP"), {"work": ["HTTP, 64 clients"]})
 
     def test_an_unknown_peer_is_named(self):
@@ -110,14 +109,6 @@ class Rounds(unittest.TestCase):
         self.assertEqual(chosen, {"a2": ["weir"], "c1": ["weir", "nchan"]})
         with self.assertRaisesRegex(Failed, "redis"):
             plan("live", "--systems", "weir,redis")
-
-    def test_large_events_fit_into_a_request_and_into_what_may_be_in_flight(self):
-        for point in (curves.Point(payload=65_536), curves.Point(clients=256)):
-            words = point.load().split()
-            batch, in_flight = (int(words[words.index(name) + 1]) for name in ("--batch", "--in-flight"))
-            self.assertLessEqual(batch * point.payload, 8 << 20)
-            self.assertLessEqual(in_flight * point.payload, 64 << 20)
-            self.assertGreaterEqual(in_flight, batch * point.clients)
 
     def test_memory_is_told_from_a_disk_by_the_nearest_mount(self):
         mounts = "d / ext4 rw 0 0\nt /tmp tmpfs rw 0 0\nd /tmp/disk ext4 rw 0 0\n"
@@ -166,17 +157,6 @@ class Tables(unittest.TestCase):
         self.assertAlmostEqual(widths[0] / widths[1], 300_000 / 40_000, places=1)
         self.assertEqual([one.getAttribute("fill") for one in bars], [chart.ON_DISK, chart.NOT_ON_DISK])
 
-    def test_a_curve_has_each_known_point_at_its_height(self):
-        def heights(samples):
-            circles = xml.dom.minidom.parseString(chart.curve(TABLE, samples)).getElementsByTagName("circle")
-            return [
-                round((chart.TOP + 24 + chart.PANEL - float(one.getAttribute("cy"))) / chart.PANEL, 2)
-                for one in circles
-            ]
-
-        self.assertEqual(heights(SAMPLES)[:2], [0.75, 0.1])
-        self.assertEqual(len(heights({"weir": SAMPLES["weir"]})), 2, "two figures at one place")
-
 
 class Verdicts(unittest.TestCase):
     def test_an_id_costs_what_table_and_runs_take(self):
@@ -212,10 +192,6 @@ class Verdicts(unittest.TestCase):
         }.items():
             with self.assertRaisesRegex(Failed, words):
                 delays.check_delivered(plan, wrong)
-
-    def test_the_full_rate_is_back_at_the_end_of_the_first_window_that_has_it(self):
-        stored = [(second, max(0, second - 3) * 100) for second in range(12)]
-        self.assertEqual([overload.seconds_until(rate, stored) for rate in (100, 101)], [8, float("inf")])
 
 
 class OverTime(unittest.TestCase):

@@ -107,51 +107,13 @@ class Figures(unittest.TestCase):
         self.assertGreater(one["a broker, MiB"], 0.5)
         self.assertGreater(one["a subscriber, KiB"], 0.1)
 
-    def test_users(self):
-        rows = self.take("users", "--users", "50", "--seconds", "0.1")[1]["users"]
-        self.assertEqual([one["subscribers"] for (one,) in rows.values()], [50, 50, 50])
-
-    def test_accounting(self):
-        tables = self.take("accounting", "--connections", "20", "--revocations", "400", "--seconds", "0.5")[1]
-        self.assertGreater(tables["listing"]["while listed"][0]["a listing, ms"], 0)
-        self.assertGreater(tables["revocations"]["400"][0]["revocations/s"], 0)
-
-    def test_expiry(self):
-        rest = ["--seconds", str(TIME_FACTOR)]
-        first, last = self.take("expiry", "--topics", "100", "--starts", "1", *rest)[1]["expiry"].values()
-        for figure in ("peak memory, MiB", "checkpoints, KiB", "backup, KiB", "start, ms"):
-            self.assertGreater(min(first[0][figure], last[0][figure]), 0)
-
-    def test_backwards(self):
-        ((one,),) = self.take("backwards", "--only", "10,000 events", "--starts", "1")[1]["backwards"].values()
-        self.assertGreater(one["packs, again, µs"], 0)
-
-    def test_presence(self):
-        ((one,),) = self.take("presence", "--keys", "100", "--every", str(TIME_FACTOR))[1]["presence"].values()
-        self.assertGreater(one["in quarter 4"], 0)
-
     def test_mixed(self):
         for rows in self.take("mixed", "--clients", "8", "--only", "disk", "--only", "between")[1].values():
             self.assertEqual([one["requests for an fsync"] > 0 for (one,) in rows.values()], [True, True])
 
-    def test_tenants(self):
-        rows = self.take("tenants", "--seconds", str(TIME_FACTOR))[1]["tenants"]
-        self.assertEqual([one.get("its refused/s", 0) > 0 for (one,) in rows.values()], [False, True, True])
-
-    @skips.needs("kcat")
-    def test_transactions(self):
-        sizes = ["--size", "20", "--alone", "0.1", "--longest", "0", "--seconds", str(3 * TIME_FACTOR)]
-        tables = self.take("transactions", "--in-flight", "2000", *sizes)[1]
-        self.assertEqual([one["events/s"] > 0 for (one,) in tables["rate"].values()], [True] * 2)
-        self.assertEqual([one["p99 ms"] > 0 for (one,) in tables["large"].values()], [True] * 5)
-
     def test_removal(self):
         rows = self.take("removal", "--waiting", "2000", "--only", "waiting")[1]["others"]
         self.assertGreater(rows["waiting"][0]["publishing, events/s"], 0)
-
-    def test_keys(self):
-        rows = self.take("keys", "--keys", "100", "--writes", "3", "--only", "3 times")[1]["state"]
-        self.assertLess(rows["3 times"][0]["events left"], 300)
 
     def test_a_rare_topic_fetches_only_its_own_blocks_from_the_bucket(self):
         ((one,),) = self.take("bucket", "--only", "rare", "--read-mib", "16", "--latency", "0")[1]["rare"].values()
@@ -177,12 +139,6 @@ class Figures(unittest.TestCase):
         (rounds,) = self.take("sustained", "--only", "a rare topic", "--rare-events", "3")[1]["catch-up"].values()
         self.assertGreater(min(rounds[0]["events/s"], rounds[0]["packs"]), 0)
 
-    def test_librdkafka_beside_the_native_protocol(self):
-        rows = self.take("kafka", "--only", "6 partitions", "--events", "50000")[1]["clients"]
-        self.assertEqual(list(rows), ["weir.bin.v1 with ids", "librdkafka, 6 partitions"])
-        for (one,) in rows.values():
-            self.assertGreater(min(one["written/s"], one["read/s"]), 0)
-
     def test_catching_up(self):
         (one,) = self.take("rates", "--only", "catch-up, ndjson")[1]["work"]["catch-up, ndjson"]
         self.assertGreater(one["events/s"], 0)
@@ -193,14 +149,6 @@ class Figures(unittest.TestCase):
         _, tables = self.take("costs", *only, "--old-events", "20000", "--seconds", "1")
         self.assertEqual(list(tables["TLS, one outstanding"]), ["plain", "TLS and a token"])
         self.assertGreater(tables["old events, open loop"]["beside a reader of old events"][0]["old events read/s"], 0)
-
-    def test_speed_beside_another_binary_the_floor_and_an_empty_broker(self):
-        only = ["--only", "HTTP", "--only", "floor", "--only", "remembered"]
-        printed, tables = self.take("speed", *only, "--against", binary(), "--ids", "1000", "--seconds", "0.3")
-        self.assertRegex(printed, r"\| HTTP, 64 clients +\| events/s +(\| [\d,.]+ +){3}\|")
-        self.assertEqual([list(rows) for rows in self.result["samples"]["against"].values()][1:], [[], []])
-        self.assertGreater(tables["floor"]["only the flushes and hops"][0]["p50 ms"], 0)
-        self.assertEqual(list(tables["remembered"]), ["none", "1,000"])
 
     def live(self, *arguments):
         small = ["--scale", "0.002", "--seconds", "0.1", "--timeout", str(30 * TIME_FACTOR)]
@@ -254,15 +202,6 @@ class Figures(unittest.TestCase):
         generator.stdin.close()
         self.assertEqual(generator.wait(BOUND_S), 0)
 
-    def test_neighbours(self):
-        # Measured once, however often the machine stands still.
-        _, tables = self.take("neighbours", "--topics", "50", "--still", "1e9", "--rate", "50")
-        self.assertEqual(len(tables["neighbours"]), 7)
-
-    def test_console(self):
-        _, tables = self.take("console", "--rate", "200", "--seconds", "1")
-        self.assertGreater(tables["consoles"]["open"][0]["each reads, KiB/s"], 0)
-
     @skips.needs_node
     def test_groups(self):
         _, tables = self.take("groups", "--only", "weir, 16", "--events", "2000", "--waiting", "300")
@@ -270,12 +209,6 @@ class Figures(unittest.TestCase):
         for (one,) in (plain, ordered, waiting):
             self.assertGreater(one["events/s"], 0)
         self.assertEqual(waiting[0]["waiting events"], 300)
-
-    def test_rebalance(self):
-        _, tables = self.take("rebalance", "--consumers", "20", "--rebalances", "1")
-        self.assertEqual(list(tables["rebalance"]), ["2", "20"])
-        for (one,) in tables["rebalance"].values():
-            self.assertGreater(one["with idle, ms"], 0)
 
     def test_delays(self):
         small = ["--only", "faults", "--events", "2000", "--drain", "0.5", "--kills", "0"]
@@ -285,13 +218,6 @@ class Figures(unittest.TestCase):
                 break
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"\| cancelled +\| 12 +\|(?s:.*)\| lateness, p99, ms +\| [\d,.]+ +\|")
-
-    def test_curves(self):
-        _, tables = self.take("curves", "--only", "replicas", "--only", "stored", "--stored", "50", "--seconds", "0.3")
-        self.assertEqual([len(run["nodes"]) for run in self.result["runs"][:3]], [1, 3, 5])
-        for row, (one,) in tables["stored"].items():
-            self.assertGreaterEqual(one["stored before"], int(row))
-        self.assertIn("</svg>", (self.out / "curves_stored.svg").read_text())
 
 
 if __name__ == "__main__":
