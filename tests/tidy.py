@@ -310,7 +310,7 @@ def generated_headers_stay_in_wire(source):
 
 
 def file_length(source):
-    if source.suffix not in CODE:
+    if source.suffix not in CODE - {".fbs"}:  # a schema is one format, and only grows
         return
     limit = {"raft": LINES_MAX_RAFT, "tests": LINES_MAX_TESTS}.get(source.folder, LINES_MAX)
     count = source.text.count("\n")

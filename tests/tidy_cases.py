@@ -134,6 +134,7 @@ BAD = [
 ]
 
 CLEAN = [
+    ("wire/entry.fbs", "table A {}\n" * 501),
     ("broker/main.cpp", '#include "broker/app/app.hpp"\n#include "clients/cli/cli.hpp"\n'),
     (
         "broker/replica.cpp",
