@@ -9,7 +9,6 @@
 //   leave                             reset every subscriber's connection
 //   publish RATE COUNT BURST TIMEOUT  open loop; the timeout counts from when the last event is due
 //   fill COUNT ONE_IN WINDOW TIMEOUT  closed loop
-//   stop                              end `publish` or `fill` early; it has no response of its own
 #include <poll.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -52,7 +51,6 @@ class Generator {
 
   void run() {
     while (const auto line = next_line()) {
-      if (*line == "stop") { continue; }
       const Traffic before = subscribers_.traffic();
       execute(*line);
       report(before);
@@ -60,8 +58,7 @@ class Generator {
   }
 
  private:
-  /// Serves the connections while it waits, or the server would close them for unanswered pings. It reads no further
-  /// than the line, so that the publisher notices a `stop` behind it.
+  /// Serves the connections while it waits, or the server would close them for unanswered pings.
   std::optional<std::string> next_line() {
     std::string line;
     while (true) {
@@ -116,7 +113,7 @@ class Generator {
     const auto wait = fan_out > 1 || job.burst > 1 ? Subscribers::Wait::nap : Subscribers::Wait::block;
     std::atomic<bool> is_publishing = true;
     std::jthread thread([&] {
-      publisher_.run(job, began_, deadline, STDIN_FILENO);
+      publisher_.run(job, began_, deadline);
       is_publishing = false;
     });
     while (is_publishing) { subscribers_.serve(wait); }

@@ -3,7 +3,6 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "bench/live/dialects.hpp"
@@ -34,10 +33,10 @@ Publisher::Publisher(const Target& target, std::uint16_t port)
 
 void Publisher::connect(Clock::time_point deadline) {
   if (connection_.socket() == nullptr) { connection_.open(port_, nullptr); }
-  while (!connection_.is_ready() && counts_.errors == 0 && Clock::now() < deadline) { serve(kPollInterval, -1); }
+  while (!connection_.is_ready() && counts_.errors == 0 && Clock::now() < deadline) { serve(kPollInterval); }
 }
 
-void Publisher::run(Job job, Clock::time_point began, Clock::time_point deadline, int stop_fd) {
+void Publisher::run(const Job& job, Clock::time_point began, Clock::time_point deadline) {
   bool needs_confirmation = !target_.dialect.traits().acknowledges_events;
   while (connection_.is_ready() && counts_.acknowledged + counts_.errors < job.count && Clock::now() < deadline) {
     send_due_events(job, began);
@@ -46,7 +45,7 @@ void Publisher::run(Job job, Clock::time_point began, Clock::time_point deadline
     connection_.socket()->flush();
     const bool is_paced = job.rate > 0 && !has_sent_all;
     const Clock::duration timeout = is_paced ? due_time(job, began, counts_.published) - Clock::now() : kPollInterval;
-    if (serve(timeout, has_sent_all ? -1 : stop_fd)) { job.count = counts_.published; }
+    serve(timeout);
   }
   counts_.unacknowledged = job.count - counts_.acknowledged;
 }
@@ -70,16 +69,14 @@ bool Publisher::has_capacity(const Job& job) {
   return counts_.published - counts_.acknowledged < job.window;
 }
 
-bool Publisher::serve(Clock::duration timeout, int stop_fd) {
+void Publisher::serve(Clock::duration timeout) {
   const Socket* const socket = connection_.socket();
-  if (socket == nullptr) { return false; }
+  if (socket == nullptr) { return; }
   const auto events = static_cast<short>(socket->awaits_writable() ? POLLIN | POLLOUT : POLLIN);
-  std::array<pollfd, 2> fds{{{socket->fd(), events, 0}, {stop_fd, POLLIN, 0}}};
+  pollfd watched{socket->fd(), events, 0};
   const std::int64_t ns = std::max(timeout, Clock::duration::zero()).count();
   const timespec wait{.tv_sec = ns / std::nano::den, .tv_nsec = ns % std::nano::den};
-  if (ppoll(fds.data(), fds.size(), &wait, nullptr) <= 0) { return false; }
-  if (fds[0].revents != 0) { connection_.serve(buffer_); }
-  return fds[1].revents != 0;
+  if (ppoll(&watched, 1, &wait, nullptr) > 0) { connection_.serve(buffer_); }
 }
 
 void Publisher::on_event(Connection&, const Stamp&) {

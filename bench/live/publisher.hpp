@@ -38,10 +38,10 @@ class Publisher final : private Listener {
 
   /// Connects unless it is connected, and waits for that.
   void connect(Clock::time_point deadline);
-  /// Every job visits the streams in the same order. It ends early when `stop_fd` becomes readable.
-  void run(Job job, Clock::time_point began, Clock::time_point deadline, int stop_fd);
+  /// Every job visits the streams in the same order.
+  void run(const Job& job, Clock::time_point began, Clock::time_point deadline);
   /// Between jobs: answers pings, without waiting.
-  void poll() { serve(Clock::duration::zero(), -1); }
+  void poll() { serve(Clock::duration::zero()); }
 
   [[nodiscard]] const Counts& counts() const { return counts_; }
   /// Call before the next job.
@@ -56,8 +56,8 @@ class Publisher final : private Listener {
 
   void send_due_events(const Job& job, Clock::time_point began);
   [[nodiscard]] bool has_capacity(const Job& job);
-  /// Waits for the socket, and serves it. Returns whether `stop_fd` is readable.
-  bool serve(Clock::duration timeout, int stop_fd);
+  /// Waits for the socket, and serves it.
+  void serve(Clock::duration timeout);
 
   const Target& target_;
   std::uint16_t port_;

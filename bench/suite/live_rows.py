@@ -39,14 +39,9 @@ def without_duration(figures: Figures) -> Figures:
     return {name: value for name, value in figures.items() if name != SECONDS}
 
 
-def bulk_command(bed: Testbed, load: str) -> list[str]:
-    """The load comes from --weir also for the brokers of --against."""
-    return [str(bed.trial.options.weir), *bed.command(load)[1:]]
-
-
 @contextmanager
 def in_background(bed: Testbed, load: str) -> Iterator[None]:
-    command = bulk_command(bed, f"{load} --warm-up 0 --seconds {FILL_BOUND_S}")
+    command = bed.command(f"{load} --warm-up 0 --seconds {FILL_BOUND_S}")
     env = client_environment()
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=env, preexec_fn=die_with_parent) as process:
         try:
@@ -121,14 +116,15 @@ def fallen_behind(trial: Trial, server: Server) -> Iterator[Generator]:
 
 
 def resume(load: Generator) -> Figures:
-    """Meanwhile a bystander publishes to a topic and follows it. What that costs the server is included."""
+    """Meanwhile a bystander publishes to a topic and follows it. What that costs the server is included. It does so for
+    --seconds: if it stopped when the last user has resumed, the faster server would have the worse p99."""
     with Generator(load.trial, load.server, Workload("hot", 1, 1, OTHER)) as bystander:
         bystander.join()
-        command = bystander.publishing(100, SETTLE_S + LONG_TIMEOUTS * load.timeout_s)
+        bystander.timeout_s *= LONG_TIMEOUTS  # its events may wait until all users have resumed
+        command = bystander.publishing(100, SETTLE_S + load.trial.options.seconds)
         bystander.send(command)
         time.sleep(SETTLE_S)
         figures = load.measure(load.joining())
-        bystander.send("stop")
         bystander_ms = bystander.response(command)["p99_ms"]
     return {SECONDS: figures[SECONDS]} | figures | {f"bystander's {P99}": bystander_ms}
 
@@ -208,7 +204,7 @@ def beside_bulk(share: float, trial: Trial) -> Figures:
     with three_brokers(trial) as bed, ExitStack() as stack:
         if rate:  # beyond pack.log_bytes
             fill = f"{BULK_JSON} --events {scaled(trial, 600_000)} --warm-up 0 --seconds {PACKING_BOUND_S}"
-            generate(trial, bulk_command(bed, fill), PACKING_BOUND_S)
+            generate(trial, bed.command(fill), PACKING_BOUND_S)
             for broker in bed:
                 wait_for_packs(broker)
             stack.enter_context(in_background(bed, f"{BULK_JSON} --rate {rate}"))
@@ -234,7 +230,7 @@ def add_packs(bed: Testbed, count: int, pack_bytes: int) -> int:
     before = broker.metrics()["weir_packs"]
     fill = f"{BULK_KIB} --events {pack_bytes >> 10} --warm-up 0 --seconds {PACKING_BOUND_S}"
     for _ in range(4 * count + 8):
-        generate(replace(bed.trial, runs=[]), bulk_command(bed, fill), PACKING_BOUND_S)
+        generate(replace(bed.trial, runs=[]), bed.command(fill), PACKING_BOUND_S)
         wait_for_packs(broker)
         if (added := int(broker.metrics()["weir_packs"] - before)) >= count:
             return added
