@@ -113,4 +113,5 @@ def rare_topic(trial: Trial) -> Figures:
         return medians(read, RARE_READS) | {"packs": int(node.metrics()["weir_packs"])}
 
 
-TABLE = Table("catch-up", "catch-up", [Step(NATIVE, catch_up), Step(KAFKA, catch_up), single(RARE, rare_topic)])
+STEPS = [Step(NATIVE, catch_up), Step(KAFKA, catch_up), single(RARE, rare_topic)]
+TABLE = Table("catch-up", "catch-up", STEPS, needs=dict.fromkeys((LOG_IDS, *KAFKA), "kcat"))

@@ -148,7 +148,8 @@ def tables(options: Namespace) -> list[Table]:
             raise Failed(f"--earlier: {earlier} is no checkout of weir with build/release/weir")
         steps.append(Step(list(EARLIER), partial(on_the_earlier_release, earlier.resolve())))
     steps.append(Step(list(NATS), on_nats))
-    return [Table("groups", "empty handlers, claims of 10", steps, (RATE,), first_binary_only=True)]
+    needs = {row: "node" for step in steps for row in step.rows}
+    return [Table("groups", "empty handlers, claims of 10", steps, (RATE,), first_binary_only=True, needs=needs)]
 
 
 def add_options(parser: ArgumentParser) -> None:

@@ -6,6 +6,7 @@ import os
 import platform
 import resource
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -107,6 +108,14 @@ def check_machine(options: argparse.Namespace, binaries: Sequence[Path]) -> None
             raise Failed(f"{program} is missing; `make bench BENCH={options.benchmark.name}` builds it")
 
 
+def check_programs(plan: Sequence[Table]) -> None:
+    """Before the first row, so that none is measured in vain."""
+    for table in plan:
+        for row, program in table.needs.items():
+            if row in table.rows and not shutil.which(program):
+                raise Failed(f"'{row}' needs {program}; `make tools-test` installs it, and --only chooses other rows")
+
+
 def machine() -> str:
     lines = Path("/proc/cpuinfo").read_text().splitlines()
     model = next((line.split(":")[1].strip() for line in lines if line.startswith("model name")), platform.machine())
@@ -194,6 +203,7 @@ def run(benchmark: Benchmark, options: argparse.Namespace) -> Session:
     if not plan:
         names = dict.fromkeys(name for table in everything for name in (table.name, *table.rows))
         raise Failed(f"--only matches none of: {'; '.join(names)}")
+    check_programs(plan)
     _, descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors, descriptors))
     session = Session(options, plan, binaries)

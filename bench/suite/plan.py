@@ -58,6 +58,7 @@ class Table:
     notes: Mapping[str, str] = field(default_factory=dict)  # a text for each row; that of `title` heads their column
     chart: Literal["bars", "timeline", None] = None
     first_binary_only: bool = False  # its rows are compared with each other, and not with --against
+    needs: Mapping[str, str] = field(default_factory=dict)  # by row: a program that must be installed
 
     @property
     def rows(self) -> list[str]:

@@ -146,7 +146,8 @@ def flood(load: str | None, seconds: float, trial: Trial) -> Figures:
 
 def sustained_tables(_: Namespace) -> list[Table]:
     steps = [single(row, partial(to_steady_state, load)) for row, load in SUSTAINED_LOADS.items()]
-    return [Table("publishing", "publishing", steps, upright=True, chart="timeline"), catch_up.TABLE]
+    table = Table("publishing", "publishing", steps, upright=True, chart="timeline", needs={KAFKA: "kcat"})
+    return [table, catch_up.TABLE]
 
 
 def flood_tables(options: Namespace) -> list[Table]:
@@ -154,7 +155,7 @@ def flood_tables(options: Namespace) -> list[Table]:
         single(row, partial(flood, load, options.seconds * (options.binary_times if row == "binary" else 1)))
         for row, load in FLOOD_LOADS.items()
     ]
-    return [Table("protocols", "default settings", steps, upright=True, chart="timeline")]
+    return [Table("protocols", "default settings", steps, upright=True, chart="timeline", needs={"Kafka": "kcat"})]
 
 
 def add_sampling(parser: ArgumentParser) -> None:

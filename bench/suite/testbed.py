@@ -174,7 +174,8 @@ class Testbed(Cluster):
         return self
 
     def command(self, load: str) -> list[str]:
-        return [str(self.trial.weir), "bench", *load.split(), "--json", *self.connect]
+        """The load comes from --weir also for the brokers of --against, so both get the same events."""
+        return [str(self.trial.options.weir), "bench", *load.split(), "--json", *self.connect]
 
     def run(self, load: str, seconds: float | None = None, warm_up: float | None = None) -> Run:
         """`load` has the arguments of `weir bench`. The times default to the options."""

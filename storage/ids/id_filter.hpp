@@ -20,7 +20,7 @@ namespace weir::storage {
 class IdFilter {
  public:
   /// 24 bits per id: about one in 11,000 unknown ids seems to be in a run, so that a handful of runs together stay
-  /// below one in 1,000 (`ids_bench`).
+  /// below one in 1,000.
   static constexpr std::uint64_t kBitsOfId = 24;
 
   explicit IdFilter(std::uint64_t ids) : lines_((ids * kBitsOfId + kLineBits - 1) / kLineBits + 1) {}

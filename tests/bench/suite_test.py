@@ -17,8 +17,8 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path[:0] = [str(ROOT / "bench"), str(ROOT / "tests" / "support")]
 
 from suite import chart, delays, figures, main, packages, pauses, peers, programs, published, start, tables, timeline
-from suite.plan import Failed, Place, Ratio, Table, single
-from suite.testbed import CPU, P99, RATE, disk_bytes, figures_of, meanwhile
+from suite.plan import Failed, Place, Ratio, Table, Trial, single
+from suite.testbed import CPU, P99, RATE, Testbed, disk_bytes, figures_of, meanwhile
 
 TOTALS = {"refused": 0, "unanswered": 0}
 RUN = {
@@ -109,6 +109,24 @@ class Rounds(unittest.TestCase):
         self.assertEqual(chosen, {"a2": ["weir"], "c1": ["weir", "nchan"]})
         with self.assertRaisesRegex(Failed, "redis"):
             plan("live", "--systems", "weir,redis")
+
+    def test_a_missing_program_is_named_before_anything_is_measured(self):
+        def run(*words):
+            options = main.parse(words)
+            main.run(options.benchmark, options)
+
+        self.enterContext(mock.patch.dict(os.environ, PATH=""))
+        self.enterContext(mock.patch.object(main, "check_machine"))
+        session = self.enterContext(mock.patch.object(main, "Session"))
+        for words in (["sustained"], ["sustained", "--only", "Kafka, ids"], ["flood"]):
+            self.assertRaisesRegex(Failed, "needs kcat", run, *words)
+        session.assert_not_called()
+        run("flood", "--only", "binary")
+        session.assert_called_once()
+
+    def test_both_binaries_get_their_load_from_the_first(self):
+        bed = mock.Mock(trial=Trial(main.parse(["standard", "--weir", "/new"]), Path("/old"), 0, []), connect=[])
+        self.assertEqual(Testbed.command(bed, "pub")[:3], ["/new", "bench", "pub"])
 
     def test_memory_is_told_from_a_disk_by_the_nearest_mount(self):
         mounts = "d / ext4 rw 0 0\nt /tmp tmpfs rw 0 0\nd /tmp/disk ext4 rw 0 0\n"
