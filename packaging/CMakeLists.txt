@@ -48,6 +48,7 @@ install(FILES ${texts}/weir.bash DESTINATION share/bash-completion/completions R
 install(FILES ${texts}/weir.toml DESTINATION share/weir COMPONENT broker)
 install(PROGRAMS prepare.sh DESTINATION share/weir COMPONENT broker)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/weir RENAME copyright COMPONENT broker)
+install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/weir COMPONENT broker)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/weir COMPONENT broker FILES_MATCHING PATTERN "*.md"
         PATTERN images EXCLUDE PATTERN examples EXCLUDE)
 install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")" COMPONENT broker)
