@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
-"""A directory and a backup of afda9e1 (level 7, saved state 11) serve what that release served from them (FAULTS 40).
-So do those of level 6 (saved state 10) and level 5 (saved state 9), which abd742a has made while it held that level.
+"""Directories, backups and buckets of earlier releases serve what those releases served from them (FAULTS 40).
 
-    released_level_7_test.py              the tests
-    released_level_7_test.py --store N    prints testdata/level_N.tar.xz.b64, made by $WEIR_RELEASED_BINARY
+    released_levels_test.py                   the tests
+    released_levels_test.py --store level N   prints testdata/level_N.tar.xz.b64: a directory and a backup
+    released_levels_test.py --store bucket N  prints testdata/bucket_N.tar.xz.b64: a directory and its bucket
+
+$WEIR_RELEASED_BINARY makes them: 4afec5e for level 5 (saved state 9), abd742a for 6 (10), afda9e1 for 7 (11) and
+a34a051 for 8 (12). Only level_5 is of abd742a, which held that level. 4afec5e sends no Content-MD5, so the
+stand-in must not ask for one while bucket_5 is made.
 
 Everything is stored twice: under `packed/` in packs and a checkpoint, and under `logged/` only in the log behind them.
 """
@@ -22,13 +26,16 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from api_case import ApiCase
 from cluster import Cluster, binary, wait_until
 from confluent_kafka import Producer
+from evicting import wait_until_evicted, wait_until_safe
 from packing import PACK_SOON, wait_until_packed
 from released_content import content_of
 from releases import highest_level, released
+from s3_stand_in import StandIn
 from transacting import client_settings, open_transaction, stage, with_kafka
 
 PARTS = ("packed", "logged")
 TOPICS = ("orders", "paid", "prices", "answer", "tenants/acme", "sharded")
+EVICT_AT_ONCE = ["--bucket-keep-local", "0s", "--bucket-tail-every", "200ms"]
 
 
 def within(old, new):
@@ -40,9 +47,9 @@ def within(old, new):
     return new
 
 
-class Level7(ApiCase):
+class Level8(ApiCase):
     maxDiff = None
-    level = 7
+    level = 8
 
     def batch(self, part, status):
         events = [{"topic": f"{part}/orders", "data": "first"}, {"topic": f"{part}/paid", "data": "second"}]
@@ -66,11 +73,13 @@ class Level7(ApiCase):
             publish("sharded", number, key=f"k{number}")
         self.batch(part, 201)
         self.ask(201, "DELETE", f"/v1/keys/{part}/prices", key="k0")
+        if self.level >= 8:
+            self.assertEqual(self.ask(200, "DELETE", f"/v1/events/{part}/orders", offset=4)["removed"], 1)
+            self.assertEqual(self.ask(200, "DELETE", f"/v1/events/{part}/sharded", key="k1")["removed"], 1)
         publish("answer", "done", **({"last": 1} if self.level >= 6 else {}))
         publish("tenants/acme", "12345")
         publish("gone", 1)
         self.ask(200, "DELETE", f"/v1/topics/{part}/gone")
-        publish("later", "due", 202, id="d-1", delay="365d")
         self.ask(201, "PUT", f"/v1/ids/{part}/paid", id="claimed")
         self.group = part
         self.ask(201, "PUT", self.path(), {"pattern": f"{part}/orders", "order": "key"})
@@ -80,6 +89,9 @@ class Level7(ApiCase):
         else:
             stage(Producer(client_settings(self.cluster) | {"enable.idempotence": True}), f"{part}-kafka", ["a", "b"])
         wait_until(lambda: self.ask(200, "GET", f"/v1/topics/{part}/paid")["events"] == 2, 30, "retention has struck")
+
+    def store_delayed(self, part):
+        self.ask(202, "POST", f"/v1/events/{part}/later", "due", id="d-1", delay="365d")
 
     def served(self):
         """Cursors name the epoch, which a restore changes. Compaction may or may not have removed replaced values."""
@@ -100,37 +112,60 @@ class Level7(ApiCase):
             found[usage] = self.ask(200, "GET", usage)
         return found
 
-    def print_test_data(self):
-        self.cluster = with_kafka(1, "--segment-bytes", "256KiB", "--hold-level", str(self.level))
+    def print_test_data(self, bucket=None):
+        flags = [] if highest_level(released()) == self.level else ["--hold-level", str(self.level)]
+        flags += [*bucket.flags, *EVICT_AT_ONCE] if bucket else []
+        self.cluster = with_kafka(1, "--segment-bytes", "256KiB", *flags)
         (self.broker,) = self.cluster
         self.broker.weir = released()
         self.broker.extra += PACK_SOON
         with self.cluster:
             self.store_part("packed")
+            if not bucket:
+                self.store_delayed("packed")
             self.assertEqual(self.ask(200, "POST", "/v1/cluster/purge")["pending"], [])
             wait_until_packed([self.broker])
+            if bucket:
+                wait_until_evicted([self.broker], 1)
             del self.broker.extra[-len(PACK_SOON) :]
             self.broker.restart()
             self.cluster.wait_for_leader()
             self.store_part("logged")
+            self.store_delayed("logged")
+            if bucket:
+                self.store_delayed("packed")  # only now, because it would have kept its pack on the disk
             kept = self.cluster.folder / "kept"
             kept.mkdir()
             (kept / "served.json").write_text(json.dumps(self.served()))
-            backup = [released(), "backup", kept / "all.backup", "--server", self.broker.http_address]
-            subprocess.run(backup, check=True, capture_output=True)
+            if bucket:
+                wait_until_safe([self.broker])
+            else:
+                backup = [released(), "backup", kept / "all.backup", "--server", self.broker.http_address]
+                subprocess.run(backup, check=True, capture_output=True)
             self.assertEqual(self.broker.terminate(), 0)
+            for key in bucket.objects() if bucket else ():
+                (kept / "objects" / key).parent.mkdir(parents=True, exist_ok=True)
+                (kept / "objects" / key).write_bytes(bucket.read(key))
             shutil.copytree(self.broker.data, kept / "data")
             with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w:xz") as archive:
                 archive.add(kept, ".")
         sys.stdout.buffer.write(base64.encodebytes(packed.getvalue()))
 
-    def unpack(self):
+    def unpack(self, kind="level"):
         self.cluster = self.enterContext(Cluster(1, start=False))
         (self.broker,) = self.cluster
-        with tarfile.open(fileobj=io.BytesIO(content_of(f"level_{self.level}.tar.xz.b64"))) as archive:
+        with tarfile.open(fileobj=io.BytesIO(content_of(f"{kind}_{self.level}.tar.xz.b64"))) as archive:
             archive.extractall(kept := self.cluster.folder / "kept")
         self.expected = json.loads((kept / "served.json").read_text())
         return kept
+
+    def unpack_bucket(self):
+        bucket = self.enterContext(StandIn())
+        kept = self.unpack("bucket")
+        for file in filter(Path.is_file, (kept / "objects").rglob("*")):
+            bucket.write(str(file.relative_to(kept / "objects")), file.read_bytes())
+        self.broker.extra += bucket.flags
+        return kept, bucket
 
     def check_everything(self):
         self.broker.restart()
@@ -169,17 +204,34 @@ class Level7(ApiCase):
         subprocess.run(command, check=True, capture_output=True)
         self.check_before_and_after_a_purge()
 
+    def test_a_directory_whose_packs_are_in_its_bucket(self):
+        kept, bucket = self.unpack_bucket()
+        shutil.copytree(kept / "data", self.broker.data, dirs_exist_ok=True)
+        self.check_before_and_after_a_purge()
+        self.assertTrue(any(one.method == "GET" and "/packs/" in one.key for one in bucket.requests()))
 
-class Level6(Level7):
+    def test_a_bucket_alone(self):
+        _, bucket = self.unpack_bucket()
+        command = [binary(), "restore", "--from-bucket", *bucket.flags[1:], "--verify"]
+        subprocess.run([*command, "--data", self.broker.data, "--node", "n1"], check=True, capture_output=True)
+        self.check_before_and_after_a_purge()
+
+
+class Level7(Level8):
+    level = 7
+
+
+class Level6(Level8):
     level = 6
 
 
-class Level5(Level7):
+class Level5(Level8):
     level = 5
 
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--store"]:
-        {"5": Level5, "6": Level6, "7": Level7}[sys.argv[2]]().print_test_data()
+        with StandIn() as stand_in:
+            globals()[f"Level{sys.argv[3]}"]().print_test_data(stand_in if sys.argv[2] == "bucket" else None)
     else:
         unittest.main()
