@@ -52,19 +52,21 @@ PROTOCOLS = ("broker/http/", "broker/kafka/", "broker/peers/", "tests/broker/lin
 BELOW_PROTOCOLS = ("broker/service/", "broker/core/", "broker/runtime/", "broker/watch/", "broker/process/")
 # The layers of a directory from the top, by how their files' paths begin. No include goes up.
 LAYERS = {
-    "broker/core/": "node groups/ kafka/ delays/ writing/ reading/ applying/ history/ members/ consensus/ state/ tasks/"
-    " ports/ names/",
-    "broker/core/history/": "packing,tiering tier/ archive/ repair/ erase/ packer/ checkpoints/ read/ objects/ shelf/",
+    "broker/core/": "node feature_list features/ feature,kernel writing/ reading/ applying/ history/ members/"
+    " consensus/ state/ tasks/ ports/ names/",
+    "broker/core/history/": "packing repair/ erase/ packer/ checkpoints/ read/ objects/ shelf/",
     "broker/core/state/": "apply/ query/ entries/log_time tables/ saving/ entries/",
-    "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ gateway,certificates"
-    " write/ failure,limits",
+    "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ kafka_queries"
+    " gateway,certificates write/ failure,limits",
     "broker/http/": "server,session,admission,request_audit,route_table,router documents/ websocket/ routes/"
     " connection/ api/ message/ text/",
     "broker/kafka/": "server,api_table apis/ connection,newest_connections records/ protocol/",
 }
+FEATURES = "broker/core/features/"
+FEATURE_LIST = "broker/core/feature_list.cpp"
 # Clients' writes take one way: ClientSession, its thread's lane, the node.
 WRITE_CALLS = {
-    r"\bnode_?(\.|->)write\(": "broker/service/write/publish_lane.cpp",
+    r"\bnode_?(\.|->)write\(|&Node::write\b|(\.|&Kafka::)produce\b": "broker/service/write/publish_lane.cpp",
     r"\blane(\(\))?(\.|->)write\(": "broker/service/session/client_session.cpp",
 }
 
@@ -247,6 +249,16 @@ def includes_go_down(source):
         for line, _, target in includes(source):
             if target.startswith(directory) and (other := layer_of(target, directory)) is not None and other < own:
                 yield line, f"{target} lies in a layer above this file"
+
+
+def features_plug_in(source):
+    """In the core, only the list includes a feature. The shell and the tests call features, and may include them."""
+    path = str(source.path)
+    if path.startswith("broker/core/") and path != FEATURE_LIST:
+        for line, _, target in includes(source):
+            feature = FEATURES + target.removeprefix(FEATURES).split("/")[0] + "/"
+            if target.startswith(FEATURES) and not path.startswith(feature):
+                yield line, f"{target} belongs to a feature: give Feature a hook, or move what is shared to the kernel"
 
 
 def writes_take_one_way(source):
@@ -551,6 +563,7 @@ RULES = [
     include_direction,
     protocols_stay_apart,
     includes_go_down,
+    features_plug_in,
     writes_take_one_way,
     raft_is_pure,
     core_has_no_shell,

@@ -56,6 +56,9 @@ BAD = [
     ("includes_go_down", "broker/http/api/answers.cpp", '#include "broker/http/routes/route.hpp"\n'),
     ("includes_go_down", "broker/service/quota/fair_pool.cpp", '#include "broker/service/service.hpp"\n'),
     ("includes_go_down", "broker/service/loose.cpp", "int x;\n"),
+    ("features_plug_in", "broker/core/node.cpp", '#include "broker/core/features/kafka/kafka.hpp"\n'),
+    ("features_plug_in", "broker/core/features/delays/a.cpp", '#include "broker/core/features/kafka/b.hpp"\n'),
+    ("writes_take_one_way", "broker/http/session.cpp", "void f() { gateway.post(&Node::write, request); }\n"),
     ("writes_take_one_way", "broker/watch/view.cpp", "void f() { node_.write(request); }\n"),
     ("writes_take_one_way", "broker/http/session.cpp", "void f() { thread->lane().write(request); }\n"),
     ("raft_is_pure", "raft/raft.cpp", "#include <chrono>\n"),
@@ -135,6 +138,9 @@ BAD = [
 
 CLEAN = [
     ("wire/entry.fbs", "table A {}\n" * 501),
+    ("broker/core/feature_list.cpp", '#include "broker/core/features/kafka/kafka.hpp"\n'),
+    ("broker/core/features/archive/tier/a.cpp", '#include "broker/core/features/archive/b.hpp"\n'),
+    ("broker/kafka/apis/a.cpp", '#include "broker/core/features/kafka/kafka.hpp"\n'),
     ("broker/main.cpp", '#include "broker/app/app.hpp"\n#include "clients/cli/cli.hpp"\n'),
     (
         "broker/replica.cpp",

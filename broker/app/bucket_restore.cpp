@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/app/given_up_packs.hpp"
-#include "broker/core/history/archive/archive_format.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
 #include "broker/core/history/objects/listing.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/runtime/time_text.hpp"

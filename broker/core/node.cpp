@@ -1,25 +1,33 @@
 // Requests to a node. Most are answered by one of its parts; the node settles if that leaves something to do.
 #include "broker/core/node.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/core/consensus/configuration.hpp"
-#include "broker/core/kafka/kafka_listings.hpp"
-#include "broker/core/kafka/transaction_listings.hpp"
 #include "broker/core/node_parts.hpp"
-#include "broker/core/state/tables/transactions/staging.hpp"
+#include "raft/check.hpp"
 
 namespace weir::broker {
 
 Node::Node(NodeConfig config, storage::Identity identity, raft::Recovered recovered, Disk& disk, PeerNetwork& network,
-           Clock& clock, Founding founding, NodeEvents events)
+           Clock& clock, Founding founding, NodeEvents events, const FeatureList& features)
     : clock_(clock),
       disk_(disk),
       unsettled_hook_(events.unsettled),
       parts_(std::make_unique<Parts>(*this, std::move(config), std::move(identity), std::move(recovered), disk, network,
-                                     clock, std::move(founding), std::move(events))) {}
+                                     clock, std::move(founding), std::move(events), features)) {}
 
 Node::~Node() = default;
+
+Feature& Node::find_feature(const std::type_info& type) const {
+  const auto found = std::ranges::find_if(parts_->features, [&type](const std::unique_ptr<Feature>& each) {
+    const Feature& feature = *each;
+    return typeid(feature) == type;
+  });
+  WEIR_CHECK(found != parts_->features.end());
+  return **found;
+}
 
 void Node::start() {
   leader_heard_us_ = clock_.steady_us();
@@ -83,7 +91,7 @@ void Node::peer_down(raft::NodeId peer) {
     parts_->roster.down(peer);
   }
   parts_->writes.peer_down(peer);
-  parts_->dispatcher.peer_down(peer);
+  for (const auto& feature : parts_->features) { feature->peer_down(peer); }
 }
 
 void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) {
@@ -98,12 +106,8 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
     parts_->writes.receive(peer, std::move(*reply));
-  } else if (const auto* copy = std::get_if<wire::CopyMessage>(&message)) {
-    parts_->tiering.receive(peer, *copy);
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
-  } else if (const auto* holds = std::get_if<wire::HoldReport>(&message)) {
-    if (parts_->replica.leads() && parts_->roster.is_current(peer)) { parts_->chores.expiry.hear(*holds); }
   } else if (const auto* check = std::get_if<wire::MemberCheck>(&message)) {
     receive(peer, life, *check);
   } else {
@@ -111,6 +115,7 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
       parts_->writes.follower_room().hear(peer, report->lacks_room);
     }
     parts_->packing.receive(peer, message);
+    for (const auto& feature : parts_->features) { feature->receive(peer, message); }
   }
   settle_all();
 }
@@ -160,20 +165,8 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message messag
 // --- writing
 
 void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace) {
-  const auto* const change = std::get_if<wire::KafkaChange>(&request);
-  if (change != nullptr && change->action == wire::KafkaAction::commit_transaction) {
-    done = parts_->fetching.transactions.when_published(change->transactor.id, timeout_ms, std::move(done));
-  }
+  for (const auto& feature : parts_->features) { feature->intercept(request, timeout_ms, done); }
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
-}
-
-void Node::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done) {
-  auto answer = [this, batch, done = std::move(done)](wire::Outcome outcome) mutable {
-    add_first_offset(parts_->state, partition_of_batch(batch), outcome);
-    parts_->fetching.forecasts.review(parts_->state, batch, outcome);
-    done(std::move(outcome));
-  };
-  if (parts_->writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(answer))) { settle_soon(); }
 }
 
 void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
@@ -184,13 +177,6 @@ void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDon
 
 Backpressure Node::backpressure() const {
   return parts_->writes.cluster_backlog().backpressure();
-}
-
-void Node::hold(HeldKey key, HoldLost lost) {
-  parts_->chores.holds.hold(std::move(key), std::move(lost));
-}
-void Node::release(Position position) {
-  parts_->chores.holds.release(position);
 }
 
 // --- reading
@@ -226,114 +212,19 @@ void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)>
   settle_all();
 }
 
-// --- Kafka's clients
-
-void Node::seek_step(const TimeSeek& seek, SeekDone done) {
-  if (parts_->life.has_failed()) { return done(std::unexpected(ReadError::damaged)); }
-  parts_->fetching.seeks.step(seek, std::move(done));
-}
-void Node::coordinate(ConsumerCall call, ConsumerDone done) {
-  parts_->chores.coordinator.take(std::move(call), std::move(done));
-}
-FoundPartitions Node::partitions(std::span<const std::string> names) const {
-  return find_partitions(parts_->state, names);
-}
-std::vector<std::string> Node::topic_names(std::span<const TopicUuid> ids) const {
-  return find_topic_names(parts_->state, ids);
-}
-std::vector<FoundOffset> Node::kafka_offsets(const std::string& group, std::span<const std::string> partitions) const {
-  return find_offsets(parts_->state, group, partitions);
-}
-std::vector<std::string> Node::kafka_offset_partitions(const std::string& group, const std::string& after,
-                                                       std::size_t count_max) const {
-  return list_offset_partitions(parts_->state, group, after, count_max);
-}
-std::optional<KafkaGroupInfo> Node::kafka_group(std::string_view name, Lags lags) const {
-  return describe_kafka_group(parts_->state, parts_->chores.coordinator, name, lags);
-}
-KafkaGroupPage Node::kafka_groups(const KafkaGroupQuery& query) const {
-  return list_kafka_groups(parts_->state, parts_->chores.coordinator, query, parts_->turns.looks());
-}
-
-std::optional<TransactionInfo> Node::transaction(std::string_view id) const {
-  return describe_transaction(parts_->state.tables(), id, parts_->log_time.now(parts_->state.time_ms(), clock_));
-}
-
-TransactionPage Node::transactions(const TransactionQuery& query) const {
-  return list_transactions(parts_->state.tables(), query, parts_->log_time.now(parts_->state.time_ms(), clock_),
-                           parts_->turns.looks());
-}
-
-void Node::await_transactions(std::span<const std::string> partitions, std::uint32_t timeout_ms,
-                              std::move_only_function<void(std::vector<std::string>)> done) {
-  parts_->fetching.transactions.await(partitions, timeout_ms, std::move(done));
-}
-
-// --- copying
-
-std::shared_ptr<const raft::Index> Node::hold_log() {
-  return parts_->packing.erasure().admits_backup() ? parts_->trimming.hold_for_download() : nullptr;
-}
-std::expected<wire::BackupHead, std::string> Node::backup_head() const {
-  return parts_->backup.head();
-}
-void Node::read_backup_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max,
-                                Disk::SnapshotDone done) {
-  parts_->trimming.download_moved();
-  parts_->backup.read_snapshot(number, offset, bytes_max, std::move(done));
-}
-void Node::read_backup_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done) {
-  parts_->trimming.download_moved();
-  parts_->backup.read_entries(first, last, bytes_max, std::move(done));
-}
-void Node::list_evicted(Disk::Done<std::vector<EvictedPack>> done) {
-  parts_->tiering.list_evicted(std::move(done));
-}
-void Node::download_pack(EvictedPack pack, Disk::Done<raft::Bytes> done) {
-  parts_->tiering.download_pack(std::move(pack), std::move(done));
-}
-
-// --- members
-
-void Node::change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done) {
-  if (parts_->changes.change(change, timeout_ms, std::move(done))) { settle_all(); }
-}
-
-std::expected<void, ChangeRefusal> Node::transfer_leadership(const std::string& to) {
-  auto asked = parts_->changes.transfer_leadership(to);
-  if (asked) { settle_all(); }
-  return asked;
-}
-
-std::expected<void, ChangeRefusal> Node::set_duty(Duty duty) {
-  const bool was_drained = parts_->changes.is_drained();
-  auto set = parts_->changes.set_duty(duty);
-  if (!was_drained && parts_->changes.hand_over()) { settle_all(); }
-  return set;
-}
-
-void Node::verify(std::uint32_t timeout_ms, VerifyDone done) {
-  parts_->agreement.verify(timeout_ms, std::move(done));
-}
+// --- history
 
 void Node::purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done) {
-  parts_->packing.purges().purge(index, timeout_ms,
-                                 [this, done = std::move(done)](std::expected<Purged, ChangeRefusal> purged) mutable {
-                                   if (purged) { parts_->tiering.add_bucket(*purged); }
-                                   done(std::move(purged));
-                                 });
+  auto respond = [this, done = std::move(done)](std::expected<Purged, ChangeRefusal> purged) mutable {
+    if (purged) {
+      for (const auto& feature : parts_->features) { feature->add_purged(*purged); }
+    }
+    done(std::move(purged));
+  };
+  parts_->packing.purges().purge(index, timeout_ms, std::move(respond));
 }
 
-void Node::give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done) {
-  parts_->tiering.give_up_pack(number, how, std::move(done));
-}
-
-void Node::read_for_standby(const Pattern& pattern, std::optional<StandbyCursor> after, StandbyDone done) {
-  auto refused = refuse_below(wire::Level::standby);
-  if (parts_->life.has_failed()) { refused = wire::refusal(wire::RefusalKind::unfit, parts_->life.why()); }
-  if (refused) { return done(std::unexpected(*std::move(refused))); }
-  parts_->fetching.standby.read(pattern, after, std::move(done));
-}
+// --- status
 
 TopicPage Node::topics(const TopicQuery& query) const {
   return parts_->fetching.listings.topics(query);
@@ -343,17 +234,6 @@ std::optional<TopicInfo> Node::topic(std::string_view name) const {
 }
 std::expected<UsagePage, wire::Refused> Node::usage(const UsageQuery& query) const {
   return parts_->writes.quotas().usage(query);
-}
-
-std::optional<GroupInfo> Node::group(std::string_view name, GroupDetail detail) const {
-  return parts_->fetching.listings.group(name, detail);
-}
-void Node::groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done) {
-  parts_->fetching.listings.groups(std::move(query), std::move(done));
-}
-void Node::log_outline(raft::Index from, std::uint32_t limit,
-                       std::move_only_function<void(std::expected<LogOutline, ReadError>)> done) {
-  parts_->fetching.outlines.read(from, limit, std::move(done));
 }
 
 void Node::is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done) {

@@ -1,4 +1,5 @@
-// The core of a broker: Raft, the state machine, publishing and reading, without sockets, threads or files.
+// The core of a broker, without sockets, threads or files. Its kernel is Raft, apply, writing, reading and history; all
+// else plugs in as a Feature.
 // Runs on the core strand: every method is called there and every callback runs there, later or from inside the call.
 // Outlives the sessions that use it: the app stops them first.
 #pragma once
@@ -8,36 +9,26 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
-#include <vector>
+#include <typeinfo>
 
 #include "broker/core/consensus/life.hpp"
-#include "broker/core/kafka/kafka_info.hpp"
-#include "broker/core/kafka/stamp_clock.hpp"
+#include "broker/core/feature.hpp"
 #include "broker/core/members/membership.hpp"
-#include "broker/core/ports/evicted_pack.hpp"
-#include "broker/core/ports/held_key.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/quota_usage.hpp"
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/ports/removal.hpp"
-#include "broker/core/ports/standby_page.hpp"
 #include "broker/core/ports/status.hpp"
-#include "broker/core/ports/time_seek.hpp"
 #include "broker/core/ports/write_job.hpp"
-#include "broker/core/state/query/group_info.hpp"
 #include "raft/raft.hpp"
 #include "storage/log_store.hpp"
-#include "wire/backup_stream.hpp"
 #include "wire/outcome.hpp"
 #include "wire/peer_message.hpp"
 
 namespace weir::broker {
 
-struct Applied;
-struct DecodedEntry;
 class LocalState;
 class RunListener;
 
@@ -49,10 +40,16 @@ class Node {
   using Founding = std::function<void(std::string cluster_id, raft::Entry config, Disk::WriteDone done)>;
 
   Node(NodeConfig config, storage::Identity identity, raft::Recovered recovered, Disk& disk, PeerNetwork& network,
-       Clock& clock, Founding founding, NodeEvents events);
+       Clock& clock, Founding founding, NodeEvents events, const FeatureList& features = standard_features());
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
+
+  /// Requires that the node's list has this feature. The list never changes, so any thread may look into it.
+  template <class Plugged>
+  [[nodiscard]] Plugged& feature() const {
+    return static_cast<Plugged&>(find_feature(typeid(Plugged)));
+  }
 
   /// Restores the state from disk or, if the store is empty, waits to found or join a cluster. Call once, before
   /// anything else.
@@ -92,24 +89,14 @@ class Node {
   void peer_is_sending(raft::NodeId peer, wire::FrameType type);
 
   // --- writing (on any node; followers forward to the leader)
-  using OutcomeDone = std::move_only_function<void(wire::Outcome)>;
   /// Stores events (to_write_request), claims an id, or creates, changes or removes a topic
   /// (docs/design/state.md#topics), a consumer group or a token. Also hands out events of a group for a want,
   /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
-  /// The same for a record batch, which never overtakes an earlier one of its pipeline. A Published, and the refusal
-  /// of an unknown producer, get the first offset of the partition. A staged batch (staging_request) has one result,
-  /// with the offset that its first record is expected to get.
-  void produce(SharedPipeline pipeline, wire::PublishView batch, std::uint32_t timeout_ms, OutcomeDone done);
   /// Finds the events that the query names, among all that were committed before. write() then removes them.
   void plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
-  /// Keeps the key of a stored event from expiring, until release(). `lost` runs, once and later, if the key's timer
-  /// ends or passes to another event. Requires Level::held_keys.
-  void hold(HeldKey key, HoldLost lost);
-  /// The key expires one ttl from now. Does nothing if the hold is lost.
-  void release(Position position);
 
   // --- reading (this node's applied prefix)
   void start_read(Selector selector, From from,
@@ -133,82 +120,21 @@ class Node {
   void find_id(wire::IdClaim id,
                std::move_only_function<void(std::expected<std::optional<wire::Claimed>, ReadError>)> done);
 
-  /// Delayed events and changes of settings. Call after barrier(). Refused below Level::standby.
-  void read_for_standby(const Pattern& pattern, std::optional<StandbyCursor> after, StandbyDone done);
-
   using SpellingDone = std::move_only_function<void(std::expected<bool, ReadError>)>;
   /// Decides what `?id=a+b` means. Forms encode a space as '+', and since Level::plus_is_blank it is decoded as one.
   /// Until then the '+' was kept. The result is true if `id` means the one with a '+': it was stored or claimed back
   /// then and is still known.
   void is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done);
 
-  // --- Kafka's clients
-  /// May be read on any thread.
-  [[nodiscard]] const StampClock& stamps() const { return stamps_; }
-  /// Only the leader serves the members of groups. A join or a sync waits for the rebalance.
-  void coordinate(ConsumerCall call, ConsumerDone done);
-  /// One step of a seek by timestamp. Repeat the call until the last one.
-  void seek_step(const TimeSeek& seek, SeekDone done);
-  /// `names`: values::partition_name. Takes one turn, so ask for a few thousand at most.
-  [[nodiscard]] FoundPartitions partitions(std::span<const std::string> names) const;
-  /// Likewise. The name is empty if no topic has that id.
-  [[nodiscard]] std::vector<std::string> topic_names(std::span<const TopicUuid> ids) const;
-  /// Likewise: what the group has in each of these partitions.
-  [[nodiscard]] std::vector<FoundOffset> kafka_offsets(const std::string& group,
-                                                       std::span<const std::string> partitions) const;
-  /// Likewise: the next partitions by name in which the group has an offset. Empty: there are no more.
-  [[nodiscard]] std::vector<std::string> kafka_offset_partitions(const std::string& group, const std::string& after,
-                                                                 std::size_t count_max) const;
-  [[nodiscard]] std::optional<KafkaGroupInfo> kafka_group(std::string_view name, Lags lags) const;
-  /// In order of name, and as many as one turn allows.
-  [[nodiscard]] KafkaGroupPage kafka_groups(const KafkaGroupQuery& query) const;
-  [[nodiscard]] std::optional<TransactionInfo> transaction(std::string_view id) const;
-  [[nodiscard]] TransactionPage transactions(const TransactionQuery& query) const;
-  /// Waits for the transactions that have records staged in these partitions now, and are decided or have sent offsets.
-  /// `done` gets the partitions, sorted, in which one has not ended after timeout_ms. Call after barrier(), with a few
-  /// thousand names at most.
-  void await_transactions(std::span<const std::string> partitions, std::uint32_t timeout_ms,
-                          std::move_only_function<void(std::vector<std::string>)> done);
-
-  // --- backup. Read the first piece of the snapshot before the head, so that the head's index covers the snapshot.
-  /// Keeps the entries behind the newest snapshot while the result lives, which may end on any thread. An erasure waits
-  /// for it while the backup reads on. A disk that is nearly full overrides it. Null: an erasure comes first.
-  [[nodiscard]] std::shared_ptr<const raft::Index> hold_log();
-  /// Describes what this node has applied so far. The error says why there is nothing to copy.
-  [[nodiscard]] std::expected<wire::BackupHead, std::string> backup_head() const;
-  /// Like Disk::read_snapshot, but fails with `gone` if the snapshot is no longer the one that was begun.
-  void read_backup_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, Disk::SnapshotDone done);
-  /// Like Disk::read, but returns at least one entry.
-  void read_backup_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done);
-  /// The packs that this node has only in the bucket, ascending by number. They may change at any time, so a backup
-  /// asks before and after it begins its snapshot.
-  void list_evicted(Disk::Done<std::vector<EvictedPack>> done);
-  /// Downloads and verifies such a pack.
-  void download_pack(EvictedPack pack, Disk::Done<raft::Bytes> done);
-
-  // --- members (leader only; other nodes answer not_leader)
-  void change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done);
-  /// Hands leadership over to the member of that name or, if the name is empty, to the most up-to-date voter. The
-  /// transfer happens, or is given up, within an election timeout.
-  [[nodiscard]] std::expected<void, ChangeRefusal> transfer_leadership(const std::string& to);
-
-  /// Compares what all members hold as of one index. Answers after timeout_ms at the latest, with the members that have
-  /// reported by then.
-  void verify(std::uint32_t timeout_ms, VerifyDone done);
-  /// Has all members erase what was removed up to `index`, or up to now if that is 0. Answers when all that can be
-  /// reached have done so, after timeout_ms at the latest. They continue after that.
+  // --- history
+  /// On the leader: has all members erase what was removed up to `index`, or up to now if that is 0. Answers when all
+  /// that can be reached have done so, after timeout_ms at the latest. They continue after that.
   void purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done);
-  /// Turns a pack whose object is lost into a gap. Refused (conflict) if this node can still read it.
-  void give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done);
-  /// Takes this node out of service for maintenance, or puts it back; a restart also puts it back. A drained node
-  /// accepts no writes and leads only while nobody else can. It still votes and serves reads.
-  [[nodiscard]] std::expected<void, ChangeRefusal> set_duty(Duty duty);
 
+  // --- status
   /// Nothing if `needed` is in force here. Otherwise the refusal for a request that needs it, which names the members
   /// that hold the cluster back.
   [[nodiscard]] std::optional<wire::Refused> refuse_below(wire::Level needed) const;
-
-  // --- status
   /// The applied state, for checkers.
   [[nodiscard]] const LocalState& state() const;
   /// For checkers, which look after every step; null until the node has a log.
@@ -223,13 +149,6 @@ class Node {
   [[nodiscard]] std::optional<TopicInfo> topic(std::string_view name) const;
   /// Of the quota of a pattern.
   [[nodiscard]] std::expected<UsagePage, wire::Refused> usage(const UsageQuery& query) const;
-  /// Does not fill in the lag.
-  [[nodiscard]] std::optional<GroupInfo> group(std::string_view name, GroupDetail detail = GroupDetail::ranges) const;
-  /// Lists groups with their lags, in as many turns as it takes.
-  void groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done);
-  /// Returns up to `limit` (<= 1000) entries, starting at `from`; if that is 0, the last `limit` entries.
-  void log_outline(raft::Index from, std::uint32_t limit,
-                   std::move_only_function<void(std::expected<LogOutline, ReadError>)> done);
 
  private:
   struct Parts;  ///< node_parts.hpp
@@ -239,6 +158,7 @@ class Node {
     std::move_only_function<void()> done;
   };
 
+  [[nodiscard]] Feature& find_feature(const std::type_info& type) const;
   void receive(raft::NodeId peer, const PeerLife& life, raft::Message message);
   void receive(raft::NodeId peer, const PeerLife& life, const wire::MemberCheck& check);
 
@@ -255,6 +175,8 @@ class Node {
   // --- reports from the parts
   /// The node has a log, and `config` is its latest configuration. From now on the node takes part.
   void joined(wire::ConfigEntry config, raft::Recovered log);
+  /// The state was loaded from disk, or replaced by a snapshot.
+  void restored();
   void happened(const raft::Event& event);
   void role_changed(const raft::RoleChanged& changed);
   void configuration_adopted(raft::Index index);
@@ -278,7 +200,6 @@ class Node {
   bool catching_up_ = false;    ///< the barrier for NodeStatus::caught_up has been requested
   std::uint64_t leader_heard_us_ = 0;
   std::optional<Drain> drain_;
-  StampClock stamps_;
   Counters counters_;  ///< those that no part keeps
   std::unique_ptr<Parts> parts_;
 };

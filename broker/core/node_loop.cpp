@@ -17,7 +17,6 @@ namespace {
 
 void Node::tick(TickKind kind) {
   ++ticks_;
-  stamps_.advance(parts_->state.applied_index(), clock_.steady_us());
   parts_->replica.ticks_are(kind);
   parts_->fetching.pace.tick(clock_.steady_us());
   if (const auto& observer = parts_->life.observer()) { observer->tick(); }
@@ -102,15 +101,19 @@ void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   parts_->replica.begin(parts_->self.raft_config(), std::move(recovered));
   parts_->recovery.restore();
   if (parts_->life.has_failed()) { return; }
-  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
-  parts_->life.tokens_are(parts_->state.tokens());
-  parts_->life.revoked_are(parts_->state.revoked());
-  parts_->life.senders_are(parts_->state.senders());
-  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
+  restored();
   if (parts_->life.phase() != Phase::draining) { parts_->changes.take_part(); }
   members_changed();
   parts_->trimming.trim();
   settle_all();
+}
+
+void Node::restored() {
+  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
+  parts_->life.tokens_are(parts_->state.tokens());
+  parts_->life.revoked_are(parts_->state.revoked());
+  parts_->life.senders_are(parts_->state.senders());
+  for (const auto& feature : parts_->features) { feature->restored(); }
 }
 
 void Node::happened(const raft::Event& event) {
@@ -142,13 +145,12 @@ void Node::happened(const raft::Event& event) {
 void Node::role_changed(const raft::RoleChanged& changed) {
   parts_->tasks.role_changed();
   if (changed.leader != raft::kNobody) { parts_->reads.leader_changed(); }
+  for (const auto& feature : parts_->features) { feature->role_is(changed.role); }
   if (changed.role == raft::Role::leader) {
     ++counters_.consensus.leader_changes;
-    stamps_.leads(parts_->replica.raft().last_index());
     parts_->writes.leader_is(parts_->self.id());
     return;
   }
-  stamps_.follows();
   if (changed.role == raft::Role::candidate) { ++counters_.consensus.elections_started; }
   parts_->writes.leader_is(changed.leader);
   parts_->writes.leadership_lost();
@@ -167,13 +169,8 @@ void Node::catch_up() {
 
 void Node::applied(const DecodedEntry& entry, Applied& applied) {
   ++counters_.entries_applied;
-  stamps_.advance(entry.index, clock_.steady_us());
   counters_.events_stored += applied.stored;
   counters_.events_duplicate += applied.duplicates;
-  TransactionEnds& ends = counters_.tables.transactions.ends;
-  ends.committed += applied.transactions.committed;
-  ends.aborted += applied.transactions.aborted;
-  ends.dropped_records += applied.transactions.dropped_records;
   parts_->fetching.pace.applied(applied.outcomes.size(), entry.data_bytes);
   parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
   if (entry.level() != nullptr) {
@@ -183,14 +180,11 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   }
   parts_->formation.other_clusters().applied(entry.index, entry.command);
   parts_->trimming.applied(entry);
-  parts_->tiering.applied(entry);
   parts_->agreement.applied(entry, applied);
   if (parts_->life.has_failed()) {
     return;  // the state is wrong, so it must be neither saved nor used for answers
   }
   parts_->chores.retention.applied(entry, applied);
-  parts_->fetching.standby.applied(entry, applied);
-  parts_->fetching.timestamps.applied(entry);
   parts_->fetching.keys.applied(entry);
   parts_->writes.quotas().applied(applied);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
@@ -200,13 +194,13 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
     parts_->life.revoked_are(parts_->state.revoked());
   }
   if (entry.topic() != nullptr || !applied.removed.empty()) { parts_->life.senders_are(parts_->state.senders()); }
-  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
+  for (const auto& feature : parts_->features) { feature->applied(entry, applied); }
   // This comes before any answer, because a client that is answered may call again at once.
   parts_->checkpoints.applied(parts_->state, parts_->agreement.digest(), entry, parts_->applier.config(),
                               parts_->members.founding_data());
   parts_->writes.applied(entry, applied.outcomes);
   parts_->reads.applied(entry, applied);
-  parts_->dispatcher.applied(entry);
+  for (const auto& feature : parts_->features) { feature->responded(entry); }
 }
 
 void Node::run_applied() {
@@ -215,8 +209,7 @@ void Node::run_applied() {
     observer->applied(parts_->state.applied_index(), parts_->state.last_position());
   }
   parts_->reads.settled();
-  parts_->fetching.transactions.tick();
-  parts_->chores.transactions.poll();
+  for (const auto& feature : parts_->features) { feature->run_applied(); }
   parts_->changes.answer();
   settle_all();
   if (parts_->applier.is_cut_short()) { settle_soon(); }
@@ -248,11 +241,7 @@ void Node::members_changed() {
 
 /// A snapshot was installed. All parts see a jump forward, as if everything in between had been applied at once.
 void Node::skipped(raft::Index reached, raft::Entry config) {
-  parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
-  parts_->life.tokens_are(parts_->state.tokens());
-  parts_->life.revoked_are(parts_->state.revoked());
-  parts_->life.senders_are(parts_->state.senders());
-  parts_->life.kafka_configs_are(parts_->state.kafka().notes.in_effect());
+  restored();
   parts_->fetching.keys.installed();
   parts_->writes.skipped(reached);
   parts_->reads.forget_topics();

@@ -1,11 +1,15 @@
 #include "broker/core/node_parts.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "raft/check.hpp"
 
 namespace weir::broker {
 
 Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, raft::Recovered log, Disk& disk,
-                   PeerNetwork& network, Clock& clock, Founding founding, NodeEvents events)
+                   PeerNetwork& network, Clock& clock, Founding founding, NodeEvents events,
+                   const FeatureList& feature_list)
     : self(std::move(config), std::move(identity), log),
       life(std::move(events), [&node](const std::string& why) { node.stopped(why); }),
       members(self),
@@ -37,16 +41,15 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       reads(self, members, state, replica, fetching.log, fetching.keys, turns, clock, life),
       writes(self, state, replica, levels, changes, roster, fetching.log, fetching.packs, packing.backlog(), log_time,
              network, disk, clock, life,
-             {.dispatch = [this](WriteJob job) { dispatcher.take(std::move(job)); },
+             {.dispatch = [this](WriteJob job) { serve(std::move(job)); },
               .why_unfit = [this] { return why_writes_refused(); }}),
-      dispatcher(state, replica, reads, turns, log_time, clock,
-                 {.write = own_write(node), .give_back = [this](WriteJob job) { writes.give_back(std::move(job)); }}),
-      chores(*this, network, clock, own_write(node)),
+      chores(*this, network, clock),
       backup(self, members, state, replica, agreement.digest(), disk, life),
-      tiering(for_packs(disk, network, clock), packing, backup),
+      kernel(for_features(node, disk, network, clock)),
       tasks([this] { return stage(); }) {
   log_time.watch(clock);  // it is believed as it is now
-  list_tasks(node, disk, clock);
+  for (const auto make : feature_list) { features.push_back(make(kernel)); }
+  list_tasks(node, clock);
 }
 
 std::string Node::Parts::why_writes_refused() {
@@ -102,18 +105,9 @@ Node::Parts::Fetching::Fetching(Parts& parts, Disk& disk, const Clock& clock)
             if (!parts.life.is_installing()) { parts.life.fail(error); }
           }),
       keys(parts.state, log, disk, parts.turns, parts.self.config().packs.key_bytes),
-      timestamps(parts.state),
-      seeks(parts.state, timestamps, packs, log, parts.turns),
-      outlines(parts.state, parts.replica, disk),
-      listings(parts.state, parts.log_time, clock, parts.turns, packs),
-      standby(for_envelopes(parts)),
-      transactions(parts.state, clock) {}
+      listings(parts.state, parts.log_time, clock, parts.turns, packs) {}
 
-EnvelopeCache::Uses Node::Parts::Fetching::for_envelopes(Parts& parts) {
-  return {.state = parts.state, .log = log, .packs = packs, .pace = pace, .turns = parts.turns};
-}
-
-Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clock, const OwnWrite& write)
+Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clock)
     : readiness({.self = parts.self,
                  .members = parts.members,
                  .roster = parts.roster,
@@ -125,29 +119,42 @@ Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clo
       settings(parts.self, parts.members, parts.roster, parts.life),
       retention(parts.self, settings, parts.state, parts.replica, parts.fetching.log, parts.fetching.packs,
                 parts.packing.proposals(), parts.packing.sweeps(), parts.log_time, clock),
-      coordinator(parts.state, parts.replica, clock, parts.self.config().random.boot_nonce, write),
-      transactions({.reading = parts.fetching.for_envelopes(parts),
-                    .limits = parts.self.config().pending,
-                    .replica = parts.replica,
-                    .sweep = parts.packing.staging_sweep(),
-                    .backlog = parts.writes.cluster_backlog(),
-                    .log_time = parts.log_time,
-                    .clock = clock,
-                    .life = parts.life,
-                    .write = write}),
-      expiry(settings, parts.state, parts.replica, parts.log_time, clock, parts.self.config().tick_ms, write),
-      holds({.state = parts.state,
-             .replica = parts.replica,
-             .life = parts.life,
-             .expiry = expiry,
-             .network = network,
-             .clock = clock}),
       removals(parts.state, parts.members, parts.reads, parts.turns, clock) {}
 
-OwnWrite Node::Parts::own_write(Node& node) {
-  return [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {
+Kernel Node::Parts::for_features(Node& node, Disk& disk, PeerNetwork& network, const Clock& clock) {
+  const auto write = [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {
     node.write(std::move(request), timeout_ms, std::move(done));
   };
+  return {
+      .disk = disk,
+      .network = network,
+      .clock = clock,
+      .self = self,
+      .life = life,
+      .members = members,
+      .roster = roster,
+      .levels = levels,
+      .settings = chores.settings,
+      .changes = changes,
+      .replica = replica,
+      .log_time = log_time,
+      .state = state,
+      .agreement = agreement,
+      .checkpoints = checkpoints,
+      .trimming = trimming,
+      .packing = packing,
+      .backup = backup,
+      .reading = {.state = state, .log = fetching.log, .packs = fetching.packs, .pace = fetching.pace, .turns = turns},
+      .reads = reads,
+      .listings = fetching.listings,
+      .writes = writes,
+      .write = write,
+      .loop = {.settle = [&node] { node.settle_all(); }, .settle_soon = [&node] { node.settle_soon(); }}};
+}
+
+void Node::Parts::serve(WriteJob job) {
+  const bool is_served = std::ranges::any_of(features, [&job](const auto& feature) { return feature->serve(job); });
+  WEIR_CHECK(is_served);
 }
 
 Replica::Hooks Node::Parts::replica_hooks(Node& node) {

@@ -1,7 +1,6 @@
-// The parts of a node and how they are connected. Each part is given some of those declared before it, and callbacks
-// for the few things that concern the node's loop. They are not in node.hpp because every change of a part would then
-// recompile all its users.
-// Runs on the core strand.
+// The parts of a node's kernel and how they are connected. Each part is given some of those declared before it, and
+// callbacks for the few things that concern the node's loop. They are not in node.hpp because every change of a part
+// would then recompile all its users. Runs on the core strand.
 #pragma once
 
 #include "broker/core/applying/agreement.hpp"
@@ -11,21 +10,13 @@
 #include "broker/core/consensus/members.hpp"
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
-#include "broker/core/delays/held_keys.hpp"
-#include "broker/core/delays/key_expiry.hpp"
-#include "broker/core/delays/standby_feed.hpp"
-#include "broker/core/groups/dispatcher.hpp"
 #include "broker/core/history/checkpoints/backup_source.hpp"
 #include "broker/core/history/checkpoints/checkpoints.hpp"
 #include "broker/core/history/checkpoints/log_trimming.hpp"
 #include "broker/core/history/packing.hpp"
 #include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
-#include "broker/core/history/tiering.hpp"
-#include "broker/core/kafka/coordinator.hpp"
-#include "broker/core/kafka/offset_forecasts.hpp"
-#include "broker/core/kafka/transaction_waits.hpp"
-#include "broker/core/kafka/transaction_writer.hpp"
+#include "broker/core/kernel.hpp"
 #include "broker/core/members/formation.hpp"
 #include "broker/core/members/levels.hpp"
 #include "broker/core/members/member_changes.hpp"
@@ -34,13 +25,10 @@
 #include "broker/core/members/roster.hpp"
 #include "broker/core/node.hpp"
 #include "broker/core/reading/listings.hpp"
-#include "broker/core/reading/log_outlines.hpp"
 #include "broker/core/reading/log_reader.hpp"
-#include "broker/core/reading/log_timestamps.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/core/reading/reads.hpp"
 #include "broker/core/reading/removal_search.hpp"
-#include "broker/core/reading/time_seeks.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task_list.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -51,7 +39,7 @@ namespace weir::broker {
 
 struct Node::Parts {
   Parts(Node& node, NodeConfig config, storage::Identity identity, raft::Recovered log, Disk& disk,
-        PeerNetwork& network, Clock& clock, Founding founding, NodeEvents events);
+        PeerNetwork& network, Clock& clock, Founding founding, NodeEvents events, const FeatureList& feature_list);
 
   /// NodeStatus::writes_refused.
   [[nodiscard]] std::string why_writes_refused();
@@ -61,31 +49,20 @@ struct Node::Parts {
   /// What gets events and listings from memory and from the disk.
   struct Fetching {
     Fetching(Parts& parts, Disk& disk, const Clock& clock);
-    [[nodiscard]] EnvelopeCache::Uses for_envelopes(Parts& parts);
 
     ReadPace pace;
     PackReads packs;
     LogReader log;
     KeyReads keys;
-    LogTimestamps timestamps;
-    TimeSeeks seeks;
-    LogOutlines outlines;
     Listings listings;
-    StandbyFeed standby;
-    TransactionWaits transactions;
-    OffsetForecasts forecasts;
   };
 
   /// The tasks that others call. The list of tasks owns those that only have their row.
   struct Chores {
-    Chores(Parts& parts, PeerNetwork& network, const Clock& clock, const OwnWrite& write);
+    Chores(Parts& parts, PeerNetwork& network, const Clock& clock);
     Readiness readiness;
     MemberSettings settings;
     RetentionProposals retention;
-    Coordinator coordinator;
-    TransactionWriter transactions;
-    KeyExpiry expiry;
-    HeldKeys holds;
     RemovalSearch removals;
   };
 
@@ -118,25 +95,28 @@ struct Node::Parts {
   Fetching fetching;
   Reads reads;
   Writes writes;
-  Dispatcher dispatcher;
   Chores chores;
-
-  // --- copies elsewhere
   BackupSource backup;
-  Tiering tiering;
+
+  // --- what plugs in
+  Kernel kernel;
+  std::vector<std::unique_ptr<Feature>> features;
 
   TaskList tasks;
 
  private:
   // The rows of `tasks` (node_tasks.cpp).
-  void list_tasks(Node& node, Disk& disk, const Clock& clock);
-  void list_member_tasks(Node& node);
-  void list_deadline_tasks();
-  void list_bucket_tasks();
+  void list_tasks(Node& node, const Clock& clock);
+  void list_log_tasks(TaskList::Rows rows);
+  void list_member_tasks(TaskList::Rows rows, Node& node);
+  void list_storage_tasks(TaskList::Rows rows, Node& node);
+  void list_expiry_tasks(TaskList::Rows rows, const Clock& clock);
 
   [[nodiscard]] TaskList::Stage stage() const;
   [[nodiscard]] Packing::Uses for_packs(Disk& disk, PeerNetwork& network, const Clock& clock);
-  [[nodiscard]] static OwnWrite own_write(Node& node);
+  [[nodiscard]] Kernel for_features(Node& node, Disk& disk, PeerNetwork& network, const Clock& clock);
+  /// Gives the job to the feature that serves it.
+  void serve(WriteJob job);
   [[nodiscard]] Replica::Hooks replica_hooks(Node& node);
   [[nodiscard]] Applier::Hooks applier_hooks(Node& node);
   [[nodiscard]] Checkpoints::Hooks checkpoint_hooks(Node& node);

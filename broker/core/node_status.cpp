@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "broker/core/kafka/transaction_listings.hpp"
 #include "broker/core/members/peer_advice.hpp"
 #include "broker/core/node_parts.hpp"
 
@@ -31,14 +30,6 @@ void count_packs(const LocalState& state, const Disk& disk, PackCounters& packs)
   }
   packs.events = state.shelf()->packs.events();
   packs.to_build = state.local_packs().jobs().size();
-}
-
-[[nodiscard]] ScheduleCounters schedule_counters(const Schedule& schedule, std::uint64_t now_ms) {
-  const std::uint64_t due_ms = schedule.size() == 0 ? now_ms : schedule.queue().begin()->first.first;
-  return {.events = schedule.size(),
-          .memory_bytes = schedule.bytes().memory,
-          .payload_bytes = schedule.bytes().payload,
-          .overdue_ms = now_ms - std::min(now_ms, due_ms)};
 }
 
 }  // namespace
@@ -74,7 +65,7 @@ NodeStatus Node::status() const {
   status.warnings.clock = parts_->log_time.status();
   status.warnings.is_erasure_late_for_backup = parts_->packing.erasure().is_late_for_backup();
   std::ranges::copy(parts_->packing.healing().without_copy(), std::back_inserter(status.warnings.damaged_packs));
-  status.bucket = parts_->tiering.status();
+  for (const auto& feature : parts_->features) { feature->add_status(status); }
   if (status.phase == Phase::forming) { append(status.why, dial_errors()); }
   if (!parts_->replica.has_begun()) { return status; }
   const raft::Raft& raft = parts_->replica.raft();
@@ -184,17 +175,6 @@ Counters Node::counters() const {
   counters.tables.removed_topics = parts_->state.topics().removed_count();
   counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
   counters.tables.removed_events = parts_->state.tables().removed_events.rows().size();
-  counters.tables.timed_keys = parts_->state.tables().key_timers.queue().size();
-  counters.held_keys = parts_->chores.holds.count();
-  counters.ttl_checks = parts_->chores.expiry.visits();
-  const std::uint64_t now_ms = parts_->log_time.now(parts_->state.time_ms(), clock_);
-  counters.schedule = schedule_counters(parts_->state.schedule(), now_ms);
-  count_transactions(parts_->state.tables(), now_ms, counters.tables.transactions);
-  counters.tables.groups = parts_->state.groups().all().size();
-  const KafkaGroups& kafka_groups = parts_->state.kafka().groups;
-  counters.tables.kafka_groups = {
-      .count = kafka_groups.all().size(), .spent = kafka_groups.spent().size(), .bytes = kafka_groups.saved_bytes()};
-  counters.group_checks = parts_->dispatcher.checks();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();
   count_runs(parts_->state.ids().runs(), counters.ids);
@@ -217,6 +197,7 @@ Counters Node::counters() const {
   counters.pending_requests = parts_->writes.pending();
   counters.pending_bytes = parts_->writes.pending_bytes();
   counters.waiters = parts_->reads.waiting();
+  for (const auto& feature : parts_->features) { feature->add_counters(counters); }
   return counters;
 }
 

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/core/kafka/observed_stamps.hpp"
+#include "broker/core/features/kafka/observed_stamps.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
 #include "broker/kafka/newest_connections.hpp"
 #include "broker/kafka/protocol/frame.hpp"

@@ -89,7 +89,7 @@ Served serve_frame(std::shared_ptr<Connection> connection, std::string_view fram
 
 /// None for a client that has given up already: the kernel accepts connections while the process is paused.
 Served note_coordinator_term(std::shared_ptr<Connection> connection) {
-  const NodeStatus status = co_await connection->thread().gateway().status();
+  const NodeStatus status = co_await connection->thread().gateway().call(&Node::status);
   if (connection->has_hung_up()) { co_return; }
   const bool another_leads = status.leader && status.role != raft::Role::leader;
   connection->state().coordinator_term = another_leads ? status.term.next() : status.term;

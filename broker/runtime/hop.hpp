@@ -47,6 +47,8 @@ template <class... Parameters>
 struct ResultOf : ResultOf<std::tuple_element_t<sizeof...(Parameters) - 1, std::tuple<Parameters...>>> {};
 template <class Result>
 struct ResultOf<std::move_only_function<void(Result)>> : std::type_identity<Result> {};
+template <class... Parameters>
+struct ResultOf<void(Parameters...)> : ResultOf<Parameters...> {};
 
 /// Lets a coroutine await a member function that takes a callback as its last parameter, by the rules of
 /// call_and_wait(): `co_await result_of(session, &ClientSession::write, request, options)`.
@@ -58,6 +60,16 @@ auto result_of(Object& object, void (Base::*call)(Parameters...), Arguments... a
       });
 }
 
+/// A callback for another thread to call once. It passes its argument on to `callback`, which runs on `executor`.
+template <class Callback>
+[[nodiscard]] auto reply_on(boost::asio::any_io_executor executor, Callback callback) {
+  return [executor = std::move(executor), callback = std::move(callback)](auto result) mutable {
+    boost::asio::post(executor, [callback = std::move(callback), result = std::move(result)]() mutable {
+      callback(std::move(result));
+    });
+  };
+}
+
 /// Runs `start` on `there` with a callback for the result; the coroutine resumes on its own executor. Does not track
 /// work: whoever runs the executors keeps them running until their coroutines have ended.
 template <class Result, class Start>
@@ -66,8 +78,8 @@ boost::asio::awaitable<Result> hop_and_wait(boost::asio::any_io_executor there, 
       [](auto handler, const boost::asio::any_io_executor& on, Start begin) {
         boost::asio::post(on, [handler = std::move(handler), begin = std::move(begin)]() mutable {
           begin([handler = std::move(handler)](Result result) mutable {
-            const auto reply_on = boost::asio::get_associated_executor(handler);
-            boost::asio::post(reply_on, [handler = std::move(handler), result = std::move(result)]() mutable {
+            const auto caller = boost::asio::get_associated_executor(handler);
+            boost::asio::post(caller, [handler = std::move(handler), result = std::move(result)]() mutable {
               std::move(handler)(std::move(result));
             });
           });

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/held_keys/held_keys.hpp"
 #include "values/checksum.hpp"
 
 namespace weir::sim {
@@ -190,27 +191,26 @@ void Holders::publish(User& user) {
 
 void Holders::acknowledged(User& user, const wire::EventResult& stored) {
   broker::Node& node = user.node->node();
-  if (user.held) { node.release(*user.held); }
+  if (user.held) { node.feature<broker::HeldKeys>().release(*user.held); }
   user.held = stored.position;
   const std::uint64_t due_ms = stored.time_ms + (ttl_us_ / kMillisecond);
-  node.hold({.topic = kOnlineTopic, .key = user.key, .position = stored.position, .due_ms = due_ms},
-            [this, &user, attempt = user.attempt, position = stored.position](broker::HoldLoss loss) {
-              if (attempt != user.attempt) { return; }  // its own publish is the cause
-              user.held.reset();
-              // A publish that it gave up on was stored late. As in the JavaScript client, it takes the key back.
-              if (loss == broker::HoldLoss::taken && is_overtaken(model(), user.key, position)) {
-                return publish(user);
-              }
-              ++counts_.lost_holds;
-              if (!user.silent_since_us || loss != broker::HoldLoss::ended) { fail(user.key + " loses its hold"); }
-            });
+  node.feature<broker::HeldKeys>().hold(
+      {.topic = kOnlineTopic, .key = user.key, .position = stored.position, .due_ms = due_ms},
+      [this, &user, attempt = user.attempt, position = stored.position](broker::HoldLoss loss) {
+        if (attempt != user.attempt) { return; }  // its own publish is the cause
+        user.held.reset();
+        // A publish that it gave up on was stored late. As in the JavaScript client, it takes the key back.
+        if (loss == broker::HoldLoss::taken && is_overtaken(model(), user.key, position)) { return publish(user); }
+        ++counts_.lost_holds;
+        if (!user.silent_since_us || loss != broker::HoldLoss::ended) { fail(user.key + " loses its hold"); }
+      });
 }
 
 void Holders::disconnect(User& user) {
   ++user.attempt;
   SimNode* const node = std::exchange(user.node, nullptr);
   if (const auto held = std::exchange(user.held, std::nullopt); held && node->running()) {
-    node->later(0, [node, held] { node->node().release(*held); });
+    node->later(0, [node, held] { node->node().feature<broker::HeldKeys>().release(*held); });
   }
 }
 

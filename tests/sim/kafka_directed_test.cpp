@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "tests/sim/script.hpp"
 #include "tests/sim/workload/kafka_write.hpp"
 
@@ -58,7 +59,8 @@ class KafkaGroup : public testing::Test {
   static Reply send(SimNode& node, broker::ConsumerCall call) {
     const auto reply = std::make_shared<std::optional<broker::ConsumerReply>>();
     node.later(0, [&node, call = std::move(call), reply] {
-      node.node().coordinate(call, [reply](broker::ConsumerReply got) { *reply = std::move(got); });
+      node.node().feature<broker::Kafka>().coordinate(call,
+                                                      [reply](broker::ConsumerReply got) { *reply = std::move(got); });
     });
     return reply;
   }
@@ -109,7 +111,7 @@ TEST_F(KafkaGroup, ADeposedCoordinatorsRebalanceChangesNothing) {
   EXPECT_EQ(script.converge(), "even");
   EXPECT_EQ(stored(), before);
   for (const auto& node : script.world.nodes) {
-    EXPECT_EQ(node->node().kafka_group("g", broker::Lags::omitted)->generation, before);
+    EXPECT_EQ(node->node().feature<broker::Kafka>().group("g", broker::Lags::omitted)->generation, before);
   }
 }
 

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/sim/script.hpp"
 
 namespace weir::sim {
@@ -27,7 +28,9 @@ void hand_over(Script& script, SimNode& to) {
   ASSERT_TRUE(script.run_until([&] {
     SimNode& leader = script.leader();
     if (leader.place() == to.place()) { return true; }
-    leader.later(0, [&leader, &to] { static_cast<void>(leader.node().transfer_leadership(to.name())); });
+    leader.later(0, [&leader, &to] {
+      static_cast<void>(leader.node().feature<broker::Admin>().transfer_leadership(to.name()));
+    });
     script.run_for(500 * kMillisecond);
     return false;
   }));
@@ -211,8 +214,9 @@ TEST(Members, Fault034AnAdditionThatIsUndoneHalfWayCanBeAskedForAgain) {
   cut_off_with(script, old_leader, spare);
   const auto undone = std::make_shared<std::string>();
   old_leader.later(0, [&] {
-    old_leader.node().change_members({.action = MemberAction::add, .node = spare.name()}, 60'000,
-                                     [undone](const auto& changed) { *undone = changed.error().detail; });
+    old_leader.node().feature<broker::Admin>().change_members(
+        {.action = MemberAction::add, .node = spare.name()}, 60'000,
+        [undone](const auto& changed) { *undone = changed.error().detail; });
   });
   ASSERT_TRUE(script.run_until([&] { return !spare.is_empty(); }, 5 * kSecond));
   ASSERT_TRUE(script.run_until([&] { return script.leader().place() != old_leader.place(); }));

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "values/checksum.hpp"
 
 namespace weir::sim {
@@ -74,7 +75,9 @@ void Moves::move(const std::vector<SimNode*>& nodes) {
   wait_until_none([&]() -> std::string {
     if (script_.world.network->are_connected(nodes.front()->place(), nodes.back()->place())) { return {}; }
     if (SimNode* const asked = leader(); has_moved(asked)) {
-      asked->later(0, [asked, stayed] { std::ignore = asked->node().transfer_leadership(stayed->name()); });
+      asked->later(0, [asked, stayed] {
+        std::ignore = asked->node().feature<broker::Admin>().transfer_leadership(stayed->name());
+      });
       script_.run_for(kSecond);
     }
     return nodes.front()->name() + " does not find " + nodes.back()->name();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "raft/check.hpp"
 #include "tests/sim/sim_bucket.hpp"
 
@@ -132,8 +133,9 @@ std::vector<std::string> Script::read(SimNode& at) {
 std::string Script::change(SimNode& at, broker::MemberAction action, const SimNode& node) {
   const auto answer = std::make_shared<std::string>();
   at.later(0, [&at, action, name = node.name(), answer] {
-    at.node().change_members({.action = action, .node = name}, 2'000,
-                             [answer](const auto& changed) { *answer = changed ? "done" : changed.error().detail; });
+    at.node().feature<broker::Admin>().change_members(
+        {.action = action, .node = name}, 2'000,
+        [answer](const auto& changed) { *answer = changed ? "done" : changed.error().detail; });
   });
   static_cast<void>(run_until([&] { return !answer->empty(); }));
   return *answer;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/sim/script.hpp"
 
 namespace weir::sim {
@@ -177,7 +178,8 @@ TEST_F(Snapshots, Fault062IdsAreKnownWhereTheyCameByASnapshot) {
   // It leads, so that it decides by what it got.
   for (int i = 0; i < 50 && script_.leader().place() != away.place(); ++i) {
     SimNode& leader = script_.leader();
-    leader.later(0, [&] { static_cast<void>(leader.node().transfer_leadership(away.name())); });
+    leader.later(0,
+                 [&] { static_cast<void>(leader.node().feature<broker::Admin>().transfer_leadership(away.name())); });
     script_.run_for(kSecond);
   }
   ASSERT_EQ(script_.leader().place(), away.place());

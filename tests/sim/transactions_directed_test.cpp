@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/admin/admin.hpp"
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/names/internal_topics.hpp"
 #include "tests/sim/script.hpp"
 #include "tests/sim/workload/transaction_link.hpp"
@@ -122,7 +124,8 @@ TEST_F(Transaction, ThatIsOpenForAnHourHoldsUpNoReaderRetentionOrPacking) {
     require(commit_of(quick));
     ASSERT_EQ(news(), quick.bodies);
   }
-  ASSERT_GE(script.leader().node().transaction("slow").value().age_ms, 60U * kScriptedMinuteMs);
+  ASSERT_GE(script.leader().node().feature<broker::Kafka>().transaction("slow").value().age_ms,
+            60U * kScriptedMinuteMs);
   for (const auto& node : script.world.nodes) { ASSERT_GT(node->image().first_index(), model.events()[5].log_index); }
 
   require(commit_of(open));
@@ -145,7 +148,7 @@ TEST_F(Transaction, SurvivesASnapshotAndARestartOfAllNodes) {
   for (const auto& node : script.world.nodes) { node->crash(); }
   ASSERT_EQ(script.converge(), "even");
   SimNode& leader = script.leader();
-  leader.later(0, [&] { EXPECT_TRUE(leader.node().transfer_leadership(behind.name())); });
+  leader.later(0, [&] { EXPECT_TRUE(leader.node().feature<broker::Admin>().transfer_leadership(behind.name())); });
   script.run_for(kSecond);
   ASSERT_EQ(&script.leader(), &behind);
   ASSERT_THAT(news(), testing::IsEmpty());
@@ -167,9 +170,10 @@ TEST_F(Transaction, IsPublishedOnceAndInOrderAlthoughLeadersDieBetweenItsPieces)
     ASSERT_EQ(coverage.committed_transactions, 0U);
     for (const auto& node : script.world.nodes) {
       if (node->raft_status().role != raft::Role::leader) { continue; }
-      const std::vector<std::string> partitions = node->node().kafka_offset_partitions(kTransactionsGroup, "", 10);
+      const std::vector<std::string> partitions =
+          node->node().feature<broker::Kafka>().offset_partitions(kTransactionsGroup, "", 10);
       ASSERT_THAT(partitions, testing::ElementsAre("t"));
-      EXPECT_TRUE(node->node().kafka_offsets(kTransactionsGroup, partitions).front().is_unstable);
+      EXPECT_TRUE(node->node().feature<broker::Kafka>().offsets(kTransactionsGroup, partitions).front().is_unstable);
       script.crash_and_start(*node);
     }
   }

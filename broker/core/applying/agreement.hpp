@@ -56,7 +56,7 @@ class Agreement : public Task {
   void role_changed() override;
   /// Has reports compared if there are any that were not compared yet.
   void tick() override;
-  /// The same as Node::verify.
+  /// The same as Admin::verify.
   void verify(std::uint32_t timeout_ms, VerifyDone done);
   /// Answers verify() if everybody has reported or its time is over.
   void answer();

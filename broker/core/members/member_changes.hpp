@@ -37,7 +37,7 @@ class MemberChanges : public Task {
   /// Puts the node in phase running, or waiting if CONFIG does not name it with its current data folder.
   void take_part();
 
-  // --- requested by an operator, as in Node. What is proposed here leaves with the next Replica::next_output().
+  // --- requested by an operator, as in Admin. What is proposed here leaves with the next Replica::next_output().
   /// True: the change was proposed.
   bool change(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done);
   [[nodiscard]] std::expected<void, ChangeRefusal> transfer_leadership(const std::string& to);

@@ -71,9 +71,9 @@ inline constexpr std::size_t kGrantBytes = 32;
 using WriteRequest = std::variant<wire::PublishView, wire::IdClaim, wire::TopicChange, wire::GroupChange,
                                   wire::TokenChange, wire::KafkaChange>;
 
-/// Node::write, for the parts of a node that write by themselves.
-using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_ms,
-                                    std::move_only_function<void(wire::Outcome)> done)>;
+using OutcomeDone = std::move_only_function<void(wire::Outcome)>;
+/// Node::write, for the features that write by themselves.
+using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done)>;
 
 /// The command of the entry that this request goes into. Only requests with the same command share an entry.
 [[nodiscard]] inline raft::Command command_of(const WriteRequest& request) {
@@ -112,7 +112,7 @@ struct WriteJob {
   bool again = false;            ///< the forwarder that sent it had handed it over before
   TraceId trace = 0;
   raft::NodeId peer = raft::kNobody;  ///< that forwarded it
-  std::move_only_function<void(wire::Outcome)> done;
+  OutcomeDone done;
 
   [[nodiscard]] std::size_t bytes() const {
     if (const auto* events = std::get_if<wire::PublishView>(&request)) { return events->bytes().size(); }

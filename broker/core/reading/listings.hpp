@@ -25,7 +25,7 @@ class Listings {
   Listings(const LocalState& state, const LogTime& log_time, const Clock& clock, Turns& turns, PackReads& packs)
       : state_(state), log_time_(log_time), clock_(clock), turns_(turns), packs_(packs) {}
 
-  // The same as in Node.
+  // The same as in Node and ConsumerGroups.
   [[nodiscard]] TopicPage topics(const TopicQuery& query) const;
   [[nodiscard]] std::optional<TopicInfo> topic(std::string_view name) const;
   [[nodiscard]] std::optional<GroupInfo> group(std::string_view name, GroupDetail detail) const;

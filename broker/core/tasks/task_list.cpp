@@ -6,17 +6,22 @@
 
 namespace weir::broker {
 
-void TaskList::add(Task& task, Period period, DependsOn depends_on) {
-  WEIR_CHECK(std::ranges::find(rows_, &task, &Row::task) == rows_.end());
-  rows_.push_back({.task = &task, .tick = [&task] { task.tick(); }, .period = period, .depends_on = depends_on});
+void TaskList::Rows::add(Task& task, Period period, DependsOn depends_on) {
+  WEIR_CHECK(std::ranges::find(list_.rows_, &task, &Row::task) == list_.rows_.end());
+  list_.insert({section_, &task, [&task] { task.tick(); }, period, depends_on});
 }
 
-void TaskList::add(std::unique_ptr<Task> task, Period period, DependsOn depends_on) {
-  add(*owned_.emplace_back(std::move(task)), period, depends_on);
+void TaskList::Rows::add(std::unique_ptr<Task> task, Period period, DependsOn depends_on) {
+  add(*list_.owned_.emplace_back(std::move(task)), period, depends_on);
 }
 
-void TaskList::add(std::function<void()> tick, Period period, DependsOn depends_on) {
-  rows_.push_back({.task = nullptr, .tick = std::move(tick), .period = period, .depends_on = depends_on});
+void TaskList::Rows::add(std::function<void()> tick, Period period, DependsOn depends_on) {
+  list_.insert({section_, nullptr, std::move(tick), period, depends_on});
+}
+
+void TaskList::insert(Row row) {
+  const auto end_of_section = std::ranges::upper_bound(rows_, row.section, {}, &Row::section);
+  rows_.insert(end_of_section, std::move(row));
 }
 
 void TaskList::tick(std::uint64_t number) {

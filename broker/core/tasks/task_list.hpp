@@ -26,6 +26,27 @@ enum class DependsOn : std::uint8_t {
 struct Period {
   std::uint32_t ticks = 0;  ///< 0 = never
 };
+// The times are those at the default tick.
+inline constexpr Period kNever{0};
+inline constexpr Period kEveryTick{1};
+inline constexpr Period kEvery50Ms{5};    ///< for the deadlines of callers
+inline constexpr Period kEvery200Ms{20};  ///< for duties that can wait
+inline constexpr Period kEverySecond{100};
+
+/// The sections of a tick, in their order. Within one, rows run in the order in which they were added.
+enum class Section : std::uint8_t {
+  clocks = 1,
+  log = 2,  ///< apply, checkpoints and packing
+  bucket = 3,
+  members = 4,   ///< Raft's timers, and what members tell each other
+  storage = 5,   ///< disk space, erasure and repair
+  expiry = 6,    ///< the leader removes what has had its time
+  delivery = 7,  ///< the leader passes on what is due
+  // The deadlines of callers who wait.
+  writers = 8,
+  readers = 9,
+  operators = 10,
+};
 
 class TaskList {
  public:
@@ -33,12 +54,24 @@ class TaskList {
   /// `stage` is asked before each row, as the row before may have changed it.
   explicit TaskList(std::function<Stage()> stage) : stage_(std::move(stage)) {}
 
-  /// A task has one row. Add all rows before the first call below.
-  void add(Task& task, Period period, DependsOn depends_on);
-  /// The same for a task that nothing else refers to: the list owns it.
-  void add(std::unique_ptr<Task> task, Period period, DependsOn depends_on);
-  /// A row that is only ticked: for a part's second duty, or for one that has nothing to reset and nobody waiting.
-  void add(std::function<void()> tick, Period period, DependsOn depends_on);
+  /// Adds rows at the end of one section.
+  class Rows {
+   public:
+    /// A task has one row.
+    void add(Task& task, Period period, DependsOn depends_on);
+    /// The same for a task that nothing else refers to: the list owns it.
+    void add(std::unique_ptr<Task> task, Period period, DependsOn depends_on);
+    /// A row that is only ticked: for a part's second duty, or for one that has nothing to reset and nobody waiting.
+    void add(std::function<void()> tick, Period period, DependsOn depends_on);
+
+   private:
+    friend class TaskList;
+    Rows(TaskList& list, Section section) : list_(list), section_(section) {}
+    TaskList& list_;
+    Section section_;
+  };
+  /// Add all rows before the first call below.
+  [[nodiscard]] Rows in(Section section) { return {*this, section}; }
 
   /// `number` counts the node's ticks.
   void tick(std::uint64_t number);
@@ -52,12 +85,14 @@ class TaskList {
 
  private:
   struct Row {
+    Section section = Section::log;
     Task* task = nullptr;  ///< null if the row is only ticked
     std::function<void()> tick;
     Period period;
     DependsOn depends_on = DependsOn::nothing;
   };
 
+  void insert(Row row);
   [[nodiscard]] bool has(DependsOn depends_on) const;
   /// Resets the tasks that depend on this, or more.
   void reset(DependsOn ended);

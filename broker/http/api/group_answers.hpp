@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/core/kafka/kafka_info.hpp"
+#include "broker/core/features/kafka/kafka_info.hpp"
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/state/query/group_info.hpp"
 #include "broker/http/api/batch_request.hpp"

@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/core/features/backups/backups.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/connection/body_writer.hpp"
@@ -81,8 +82,8 @@ asio::awaitable<bool> write_snapshot(std::shared_ptr<Backup> backup, storage::Sn
     std::string piece = backup->text.piece(data.data.view());
     written = co_await backup->write(std::move(piece));
     if (!written || offset == data.snapshot.size) { break; }
-    auto next =
-        co_await backup->connection->thread().gateway().read_backup_snapshot(data.snapshot.number, offset, kPartBytes);
+    auto next = co_await backup->connection->thread().gateway().call(&Backups::read_snapshot, data.snapshot.number,
+                                                                     offset, kPartBytes);
     if (!next || backup->abandoned()) { co_return false; }
     data = *std::move(next);
   }
@@ -92,7 +93,8 @@ asio::awaitable<bool> write_snapshot(std::shared_ptr<Backup> backup, storage::Sn
 asio::awaitable<bool> write_entries(std::shared_ptr<Backup> backup, raft::Index first) {
   const raft::Index last = backup->head.index;
   while (first <= last) {
-    auto entries = co_await backup->connection->thread().gateway().read_backup_entries(first, last, kPartBytes);
+    auto entries =
+        co_await backup->connection->thread().gateway().call(&Backups::read_entries, first, last, kPartBytes);
     if (!entries || backup->abandoned()) { co_return false; }
     first = entries->back().index.next();
     std::string bytes = backup->text.entries(*entries);
@@ -105,7 +107,7 @@ asio::awaitable<bool> write_entries(std::shared_ptr<Backup> backup, raft::Index 
 
 asio::awaitable<bool> write_packs(std::shared_ptr<Backup> backup) {
   for (const auto& each : backup->evicted) {
-    const auto pack = co_await backup->connection->thread().gateway().download_pack(each.second);
+    const auto pack = co_await backup->connection->thread().gateway().call(&Backups::download_pack, each.second);
     if (!pack) { co_return false; }
     for (std::size_t sent = 0; sent < pack->size(); sent += kPartBytes) {
       std::string bytes = backup->text.pack(each.first, pack->size(), pack->view().substr(sent, kPartBytes));
@@ -119,10 +121,10 @@ asio::awaitable<bool> write_packs(std::shared_ptr<Backup> backup) {
 /// Adds the packs that are evicted now.
 asio::awaitable<std::expected<EvictedPacks, Failure>> with_evicted(std::shared_ptr<NetThread> thread,
                                                                    EvictedPacks known) {
-  const auto packs = co_await thread->gateway().list_evicted();
+  const auto packs = co_await thread->gateway().call(&Backups::list_evicted);
   if (!packs) { co_return std::unexpected(unfit(packs.error().text)); }
   for (const EvictedPack& pack : *packs) { known.insert_or_assign(pack.number, pack); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (!known.empty() && (!status.bucket.is_configured || status.bucket.is_down)) {
     co_return std::unexpected(bucket_unavailable(
         "a whole backup needs the events that are only in the bucket; try again later, or let it refer to the bucket"));
@@ -136,11 +138,11 @@ asio::awaitable<std::shared_ptr<const raft::Index>> wait_for_hold(std::shared_pt
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
   const auto executor = co_await asio::this_coro::executor;
   asio::steady_timer pause(executor);
-  auto hold = co_await thread->gateway().hold_log();
+  auto hold = co_await thread->gateway().call(&Backups::hold_log);
   while (hold == nullptr && std::chrono::steady_clock::now() < deadline) {
     pause.expires_after(kHoldRetryPause);
     co_await pause.async_wait(asio::use_awaitable);
-    hold = co_await thread->gateway().hold_log();
+    hold = co_await thread->gateway().call(&Backups::hold_log);
   }
   co_return hold;
 }
@@ -188,11 +190,11 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
   std::expected<EvictedPacks, Failure> evicted;
   if (!*refers) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   // Read the snapshot first: the state applied when the head is taken then includes it.
-  auto snapshot = co_await gateway.read_backup_snapshot(0, 0, kPartBytes);
+  auto snapshot = co_await gateway.call(&Backups::read_snapshot, 0U, 0U, kPartBytes);
   if (!snapshot) { co_return to_response(unfit("the newest snapshot cannot be read: " + snapshot.error().text)); }
   if (!*refers && evicted) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   if (!evicted) { co_return to_response(evicted.error()); }
-  auto head = co_await gateway.backup_head();
+  auto head = co_await gateway.call(&Backups::head);
   if (!head) { co_return to_response(unfit(std::move(head.error()))); }
   auto backup = std::make_shared<Backup>(Backup{.connection = connection,
                                                 .writer = BodyWriter(connection, request),

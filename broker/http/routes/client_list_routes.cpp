@@ -184,7 +184,7 @@ Answer connections_route(std::shared_ptr<Connection> connection, SharedRequest r
   const auto& thread = connection->thread_ptr();
   auto asked = parse_connections(*request);
   if (!asked) { co_return to_response(asked.error()); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   ConnectionQuery query = asked->query;
   query.node = status.name;
   ++query.count_max;  // tells whether there is another page
@@ -215,7 +215,7 @@ Answer connection_close_route(std::shared_ptr<Connection> connection, SharedRequ
   const auto number = dash == std::string::npos || dash == 0 ? std::nullopt : parse_unsigned(id.substr(dash + 1));
   if (!number) { co_return to_response(bad_request("a connection's id is like n1-1798761600000042; list them first")); }
   const std::string node = id.substr(0, dash);
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   bool has_closed = false;
   if (node == status.name) {
     has_closed = co_await close_connection(thread, *number);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/member_call.hpp"
@@ -25,7 +26,7 @@ Answer cluster_route(std::shared_ptr<Connection> connection, SharedRequest reque
   if (!query) { co_return to_response(bad_request(query.error())); }
   const auto all = values::parse_bool(query->get("all").value_or("false"));
   if (!all) { co_return to_response(bad_request("all must be " + all.error())); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   const Counters counters = co_await thread->gateway().counters();
   std::string own = cluster_json(status, counters);
   if (!*all) { co_return json_response(std::move(own)); }
@@ -44,7 +45,7 @@ Answer raft_log_route(std::shared_ptr<Connection> connection, SharedRequest requ
                                       std::to_string(kLogLimitMax)));
   }
   const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(*limit, kLogLimitMax));
-  const auto outline = co_await thread->gateway().log_outline(raft::Index{*from}, count);
+  const auto outline = co_await thread->gateway().call(&Admin::log_outline, raft::Index{*from}, count);
   if (!outline) { co_return to_response(failure_of(outline.error())); }
   const auto status = co_await thread->status();
   co_return json_response(raft_log_json(*status, *outline));
@@ -81,7 +82,7 @@ void add_bucket_warnings(std::vector<std::string>& warnings, const BucketStatus&
 
 Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*request*/, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (!connection->visitor().is_admitted()) { co_return bare_ready_response(status); }
   std::vector<std::string> warnings = thread->server().config.warnings;
   std::string end = end_notice(thread->metrics().certificate_end_s, machine_clock_ms() / 1000);

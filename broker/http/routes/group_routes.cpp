@@ -6,6 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/api/answers.hpp"
@@ -22,6 +24,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/groups/resolve.hpp"
+#include "broker/service/kafka_queries.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "values/partition_name.hpp"
 
@@ -60,7 +63,7 @@ asio::awaitable<std::expected<std::string, Failure>> topic_of(std::shared_ptr<Ne
   if (!put.from->topic.empty()) { co_return put.from->topic; }
   std::vector<std::string> patterns = put.change.patterns;
   if (patterns.empty()) {
-    const auto known = co_await thread->gateway().group(put.change.group, GroupDetail::settings);
+    const auto known = co_await thread->gateway().call(&ConsumerGroups::group, put.change.group, GroupDetail::settings);
     if (!known) { co_return std::unexpected(no_group(put.change.group)); }
     patterns = known->patterns;
   }
@@ -91,7 +94,7 @@ asio::awaitable<std::expected<Position, Failure>> position_before(std::shared_pt
                                                                   std::uint16_t partition, Offset offset) {
   const auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, partition)}});
   const From from = FromOffset{offset};
-  const auto start = co_await thread->gateway().start_read(selector, from);
+  const auto start = co_await thread->gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
   if (auto refused = refuse_offset(offset, selector->patterns.front().text(), *start)) {
     co_return std::unexpected(*std::move(refused));
@@ -147,7 +150,7 @@ Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string na
   const auto& thread = connection->thread_ptr();
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto group = co_await thread->gateway().kafka_group(name, Lags::omitted);
+  const auto group = co_await thread->gateway().call(&Kafka::group, name, Lags::omitted);
   if (!group) { co_return to_response(missing_group(name)); }
   const wire::KafkaChange asked{.action = wire::KafkaAction::remove_group, .name = name};
   const Written written = co_await write_for(*connection, asked, timeout_ms);
@@ -168,9 +171,9 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const GroupQuery visible{.includes = [caller = request->caller](std::string_view name) {
     return allows(caller, wire::Verb::group, name);
   }};
-  const auto groups = co_await thread->gateway().groups(visible);
+  const auto groups = co_await thread->gateway().call(&ConsumerGroups::groups, visible);
   const KafkaGroupQuery visible_of_kafka{.lags = Lags::computed, .includes = visible.includes};
-  const auto kafka_groups = co_await thread->gateway().kafka_groups(visible_of_kafka);
+  const auto kafka_groups = co_await query_kafka_groups(&thread->gateway(), visible_of_kafka);
   const auto status = co_await thread->status();
   co_return json_response(groups_json(groups, kafka_groups, status->epoch));
 }
@@ -182,9 +185,9 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto passed = co_await pass_barrier(thread, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery only{.from = group, .last = group};
-  const auto found = co_await thread->gateway().groups(only);
+  const auto found = co_await thread->gateway().call(&ConsumerGroups::groups, only);
   if (found.empty()) {
-    const auto kafka = co_await thread->gateway().kafka_group(group, Lags::computed);
+    const auto kafka = co_await thread->gateway().call(&Kafka::group, group, Lags::computed);
     co_return kafka ? json_response(kafka_group_json(*kafka) + '\n') : to_response(missing_group(group));
   }
   const auto status = co_await thread->status();

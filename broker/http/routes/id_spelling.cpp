@@ -16,7 +16,7 @@ boost::asio::awaitable<std::expected<Plus, Failure>> plus_in_id(std::shared_ptr<
   wire::IdClaim as_sent{.topic = std::move(topic),
                         .source = std::string(parsed->get("source").value_or("")),
                         .id = std::string(parsed->get("id").value_or(""))};
-  const auto kept = co_await thread->gateway().is_spelt_with_plus(std::move(as_sent));
+  const auto kept = co_await thread->gateway().call(&Node::is_spelt_with_plus, std::move(as_sent));
   if (!kept) { co_return std::unexpected(failure_of(kept.error())); }
   co_return *kept ? Plus::itself : Plus::blank;
 }

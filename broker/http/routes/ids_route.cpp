@@ -104,7 +104,7 @@ Answer id_find_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto plus = co_await plus_in_id(thread, request->query, topic);
   if (!plus) { co_return to_response(plus.error()); }
   if (*plus == Plus::itself) { parsed = parse_id_request(*request, std::move(topic), thread->limits(), *plus); }
-  auto found = co_await thread->gateway().find_id(parsed->claim);
+  auto found = co_await thread->gateway().call(&Node::find_id, parsed->claim);
   if (!found) { co_return to_response(failure_of(found.error())); }
   if (!*found || is_over(**found, wall_clock_ms())) {
     co_return to_response(not_found("this id is not stored; after a 504, that proves nothing: publish again"));

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
+#include "broker/core/features/archive/archive.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -75,11 +77,11 @@ Response node_response(std::string body, const NodeStatus& status) {
 Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberChange change,
               std::expected<std::uint32_t, Failure> timeout) {
   if (!timeout) { co_return to_response(timeout.error()); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto changed = co_await thread->gateway().change_members(change, *timeout);
+  const auto changed = co_await thread->gateway().call(&Admin::change_members, change, *timeout);
   if (!changed) { co_return to_response(problem_of_change(changed.error())); }
-  const NodeStatus after = co_await thread->gateway().status();
+  const NodeStatus after = co_await thread->gateway().call(&Node::status);
   const Counters counters = co_await thread->gateway().counters();
   co_return node_response(cluster_json(after, counters), after);
 }
@@ -123,10 +125,10 @@ Answer transfer_route(std::shared_ptr<Connection> connection, SharedRequest requ
   }
   const auto texts = texts_of(*request, {"to"});
   if (!texts) { co_return to_response(texts.error()); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
   const std::string to = text_or(*texts, "to", "");
-  const auto asked = co_await thread->gateway().transfer_leadership(to);
+  const auto asked = co_await thread->gateway().call(&Admin::transfer_leadership, to);
   if (!asked) { co_return to_response(problem_of_change(asked.error())); }
   Response response{.status = 202, .content_type = "application/json", .body = "{\"transfer\":true}\n"};
   response.add_header("Weir-Node", node_header(status));
@@ -137,9 +139,9 @@ Answer verify_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto verified = co_await thread->gateway().verify(*timeout);
+  const auto verified = co_await thread->gateway().call(&Admin::verify, *timeout);
   if (!verified) { co_return to_response(problem_of_change(verified.error())); }
   co_return node_response(verified_json(*verified), status);
 }
@@ -153,9 +155,9 @@ Answer purge_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto index = parse_unsigned(query->get("index").value_or("0"));
   if (!index) { co_return to_response(bad_request("index must be the log index that an earlier purge returned")); }
   const raft::Index up_to{*index};
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto purged = co_await thread->gateway().purge(up_to, *timeout);
+  const auto purged = co_await thread->gateway().call(&Node::purge, up_to, *timeout);
   if (!purged) { co_return to_response(problem_of_change(purged.error())); }
   co_return node_response(purged_json(*purged), status);
 }
@@ -171,9 +173,9 @@ Answer give_up_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto is_dry_run = values::parse_bool(query->get("dry_run").value_or("false"));
   if (!is_dry_run) { co_return to_response(bad_request("dry_run must be " + is_dry_run.error())); }
   const GiveUp how = *is_dry_run ? GiveUp::look : GiveUp::go;
-  const NodeStatus status = co_await thread->gateway().status();
+  const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto given_up = co_await thread->gateway().give_up_pack(*number, how);
+  const auto given_up = co_await thread->gateway().call(&Archive::give_up_pack, *number, how);
   if (given_up) { co_return node_response(given_up_json(*given_up, how), status); }
   Problem problem = problem_of_change(given_up.error());
   if (given_up.error().kind == ChangeRefusalKind::conflict) { problem.title = "The pack stays"; }
@@ -184,9 +186,9 @@ Answer drain_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto& thread = connection->thread_ptr();
   if (!request->query.empty()) { co_return to_response(bad_request("this route takes no parameters")); }
   const Duty duty = request->method == Method::delete_ ? Duty::normal : Duty::drained;
-  const auto set = co_await thread->gateway().set_duty(duty);
+  const auto set = co_await thread->gateway().call(&Admin::set_duty, duty);
   if (!set) { co_return to_response(problem_of_change(set.error())); }
-  const NodeStatus after = co_await thread->gateway().status();
+  const NodeStatus after = co_await thread->gateway().call(&Node::status);
   const Counters counters = co_await thread->gateway().counters();
   co_return node_response(cluster_json(after, counters), after);
 }

@@ -22,7 +22,7 @@ boost::asio::awaitable<std::optional<Response>> await_min_cursor(std::shared_ptr
   const auto status = co_await thread->status();
   // A write of another epoch is in the restored log already, or will never be.
   if (!status->epoch.empty() && cursor->epoch != status->epoch) { co_return std::nullopt; }
-  const bool is_applied = co_await thread->gateway().wait_applied(cursor->position, kMinCursorWaitMs);
+  const bool is_applied = co_await thread->gateway().call(&Node::wait_applied, cursor->position, kMinCursorWaitMs);
   if (is_applied) { co_return std::nullopt; }
   co_return to_response(behind("position " + std::to_string(cursor->position.value) +
                                " of Weir-Min-Cursor is not applied on this node yet; ask another node"));

@@ -120,14 +120,14 @@ class RaftWatch {
       if (const auto now = Clock::now(); now >= self->learned_at_ + kMembersEvery) {
         // A node that is starting lists no members yet, and may have found its leader since the shared status.
         NodeStatus status = *co_await thread.status();
-        if (status.members.empty()) { status = co_await thread.gateway().status(); }
+        if (status.members.empty()) { status = co_await thread.gateway().call(&Node::status); }
         self->learn(status);
         if (!status.members.empty()) { self->learned_at_ = now; }
       }
       const bool was_behind = !self->caught_up_ && batch.up_to_date;
       std::string lines = self->lines_of(batch);
       if (was_behind) {
-        const NodeStatus status = co_await thread.gateway().status();
+        const NodeStatus status = co_await thread.gateway().call(&Node::status);
         self->text_.append_caught_up(lines, status);
       }
       goes_on = co_await write(self, std::move(lines));

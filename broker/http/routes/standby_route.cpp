@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/standby/standby_feed.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/http/api/event_json.hpp"
@@ -84,7 +85,7 @@ Answer standby_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto status = co_await thread->status();
   const auto after = parse_standby_cursor(query->get("after"), status->epoch);
   if (!after) { co_return to_response(after.error()); }
-  const auto page = co_await thread->gateway().read_for_standby(*pattern, *after);
+  const auto page = co_await thread->gateway().call(&StandbyFeed::read, *pattern, *after);
   if (!page) { co_return to_response(failure_of(page.error(), Retry::safe)); }
   std::string json = standby_json(*page, status->epoch);
   if (!connection->queued().admits(json.size())) {

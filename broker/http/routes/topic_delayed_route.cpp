@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/standby/standby_feed.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/http/api/event_json.hpp"
@@ -64,7 +65,7 @@ boost::asio::awaitable<std::expected<DelayedPage, Failure>> fill_delayed(std::sh
   const Pattern pattern = Pattern::parse(topic).value();
   std::optional<StandbyCursor> cursor;
   while (true) {
-    const auto found = co_await thread->gateway().read_for_standby(pattern, cursor);
+    const auto found = co_await thread->gateway().call(&StandbyFeed::read, pattern, cursor);
     if (!found) { co_return std::unexpected(failure_of(found.error(), Retry::safe)); }
     page.add(*found);
     if (page.has_more || page.after >= found->position) { co_return page; }
@@ -78,7 +79,7 @@ Answer delayed_route(std::shared_ptr<Connection> connection, SharedRequest reque
   if (!page) { co_return to_response(page.error()); }
   const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto known = co_await thread->gateway().topic(topic);
+  const auto known = co_await thread->gateway().call(&Node::topic, topic);
   const std::uint64_t count = known ? known->delayed : 0;
   if (count != 0) { page = co_await fill_delayed(thread, topic, *page); }
   if (!page) { co_return to_response(page.error()); }

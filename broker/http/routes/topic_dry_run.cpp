@@ -48,7 +48,7 @@ asio::awaitable<std::expected<Offset, Failure>> offset_at(std::shared_ptr<NetThr
   const auto [topic, number] = values::split_partition(partition);
   const auto selector = std::make_shared<const Selector>(Selector{.patterns = {Pattern::partition(topic, number)}});
   const From from = FromTime{.time_ms = time_ms};
-  const auto start = co_await thread->gateway().start_read(selector, from);
+  const auto start = co_await thread->gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
   for (ReadState state = start->state;;) {
     auto read = [&](auto done) {
@@ -92,7 +92,7 @@ asio::awaitable<Decision> foresee_condition(std::shared_ptr<NetThread> thread, w
   if (!asked.expected && !asked.must_exist) { co_return Decision{}; }
   const auto selector = std::make_shared<const Selector>(Selector{.patterns = {Pattern::partition(asked.topic, 0)}});
   const From from = FromLatest{};
-  const auto start = co_await thread->gateway().start_read(selector, from);
+  const auto start = co_await thread->gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
   const TopicVersion version{start->topic_exists ? start->partitions : 0, start->next_offset, start->incarnation};
   if (const auto refused = check_condition(asked, version)) {
@@ -106,7 +106,7 @@ Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, Settings
   DryRunLosses losses;
   TopicQuery query{.prefix = std::string(pattern.prefix())};
   do {
-    TopicPage page = co_await thread->gateway().topics(query);
+    TopicPage page = co_await thread->gateway().call(&Node::topics, query);
     for (const TopicInfo& topic : page.topics) {
       if (!pattern.matches(topic.name)) { continue; }
       const std::optional<wire::TopicSettings> after = settings_of(topic);
@@ -166,7 +166,7 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
     }
     if (const Defaults::Row* const row = defaults.find(asked.topic)) { uncounted.add_future(row->settings); }
   } else {
-    const auto known = co_await thread->gateway().topic(asked.topic);
+    const auto known = co_await thread->gateway().call(&Node::topic, asked.topic);
     const bool needs_topic = asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change;
     if (!known && needs_topic) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
     if (!known) { uncounted.add_future(defaults.in_force(asked.topic, asked.settings)); }

@@ -70,7 +70,7 @@ boost::asio::awaitable<MatchingTopics> find_matching(std::shared_ptr<NetThread> 
   MatchingTopics found{.names = {}, .next = step.after};
   do {
     TopicQuery query{.prefix = std::string(step.pattern.prefix()), .after = found.next};
-    TopicPage page = co_await thread->gateway().topics(std::move(query));
+    TopicPage page = co_await thread->gateway().call(&Node::topics, std::move(query));
     for (TopicInfo& topic : page.topics) {
       if (!step.pattern.matches(topic.name)) { continue; }
       if (found.names.size() == kStepRemovalsMax) {

@@ -121,7 +121,7 @@ asio::awaitable<TopicPage> next_page(std::shared_ptr<NetThread> thread, std::sha
     TopicQuery query{.prefix = prefixes.front(), .after = listing->after};
     // If many names are left out, small pages would take many turns.
     if (listing->visible.are_all()) { query.count_max = std::min(query.count_max, count_max); }
-    TopicPage found = co_await thread->gateway().topics(std::move(query));
+    TopicPage found = co_await thread->gateway().call(&Node::topics, std::move(query));
     add_visible(page.topics, std::move(found.topics), listing->visible);
     listing->after = std::move(found.next_after);
     if (listing->after.empty()) {
@@ -287,7 +287,7 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
     // The next request to this node then sees the change, which is committed even if the barrier times out.
     static_cast<void>(co_await pass_barrier(thread, options->timeout_ms));
   }
-  const auto known = co_await thread->gateway().topic(asked.topic);
+  const auto known = co_await thread->gateway().call(&Node::topic, asked.topic);
   const auto status = co_await thread->status();
   Response response = topic_response(asked, outcome, known, *thread);
   add_write_headers(response, *status);
@@ -352,11 +352,11 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
     co_return to_response(decision.error());
   }
   if (topic.contains('*')) { co_return co_await defaults_route(connection, request, topic); }
-  auto found = co_await thread->gateway().topic(topic);
+  auto found = co_await thread->gateway().call(&Node::topic, topic);
   if (!found) {
     const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
     if (!passed) { co_return to_response(passed.error()); }
-    found = co_await thread->gateway().topic(topic);
+    found = co_await thread->gateway().call(&Node::topic, topic);
   }
   if (!found) {
     co_return to_response(not_found("topic '" + topic + "' not found; create it with PUT /v1/topics/" + topic));

@@ -71,7 +71,7 @@ Answer usage_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (!asked) { co_return to_response(asked.error()); }
   const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  auto page = co_await thread->gateway().usage(asked->query);
+  auto page = co_await thread->gateway().call(&Node::usage, asked->query);
   const std::string& pattern = asked->query.pattern;
   const wire::Quota quota = page ? page->quota : quota_of(thread->senders().defaults, pattern);
   const auto allowed = authorize_topic(request->caller, usage_scope(*asked, quota));

@@ -41,7 +41,7 @@ boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shar
   if (!asked.is_of_pattern()) {
     const auto passed = co_await pass_barrier(thread, timeout_ms);
     if (!passed) { co_return passed; }
-    auto topic = co_await thread->gateway().topic(asked.topic);
+    auto topic = co_await thread->gateway().call(&Node::topic, asked.topic);
     if (topic) { stored = std::move(topic->kafka_configs); }
   }
   if (configs == KafkaConfigs::of(stored)) { co_return std::expected<void, Failure>(); }
@@ -79,7 +79,7 @@ boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> c
     co_return written;
   }
   asked.settings.dedup_ms = {};
-  const auto topic = co_await connection->thread().gateway().topic(asked.topic);
+  const auto topic = co_await connection->thread().gateway().call(&Node::topic, asked.topic);
   const Defaults& defaults = connection->thread().senders().defaults;
   const Defaults::Row* const pattern = defaults.find(asked.topic);
   wire::TopicSettings before = topic ? topic->settings : wire::TopicSettings{};

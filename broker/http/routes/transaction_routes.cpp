@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/ports/transaction_info.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -138,7 +139,7 @@ boost::asio::awaitable<TransactionPage> visible_transactions(std::shared_ptr<Net
   const std::size_t count_max = std::exchange(query.count_max, kTransactionRowsMax);
   TransactionPage visible;
   do {
-    TransactionPage page = co_await thread->gateway().transactions(query);
+    TransactionPage page = co_await thread->gateway().call(&Kafka::transactions, query);
     for (TransactionInfo& info : page.transactions) {
       if (!allows(caller, wire::Verb::transaction, info.id)) { continue; }
       if (visible.transactions.size() == count_max) {
@@ -170,7 +171,7 @@ Answer transaction_route(std::shared_ptr<Connection> connection, SharedRequest r
   if (!id) { co_return to_response(id.error()); }
   const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto info = co_await thread->gateway().transaction(*id);
+  const auto info = co_await thread->gateway().call(&Kafka::transaction, *id);
   if (!info) { co_return to_response(not_found("there is no transactional id '" + *id + "'")); }
   co_return json_response(transaction_json(*info));
 }

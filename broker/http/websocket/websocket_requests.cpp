@@ -56,7 +56,7 @@ bool WebSocket::needs_level_check(const WsOperation& operation) const {
 asio::awaitable<Decision> WebSocket::check_level() {
   const Decision is_current = co_await pass_barrier(thread_, thread_->limits().publish_timeout_ms);
   if (!is_current) { co_return is_current; }
-  const auto refused = co_await thread_->gateway().refuse_below(wire::Level::held_keys);
+  const auto refused = co_await thread_->gateway().call(&Node::refuse_below, wire::Level::held_keys);
   if (refused) { co_return std::unexpected(failure_of(*refused, Retry::safe)); }
   node_.is_stale = true;
   co_return Decision{};

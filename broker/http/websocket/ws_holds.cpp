@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/held_keys/held_keys.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/self_publish.hpp"
@@ -86,15 +87,15 @@ void WsHolds::hold(const Name& name, Key& key, std::uint64_t due_ms) {
   }
   key.is_held = true;
   NetThread& thread = *session_->thread();
-  thread.gateway().hold({.topic = name.topic, .key = name.key, .position = key.latest, .due_ms = due_ms},
-                        thread.executor(),
-                        [weak = weak_from_this(), name = name, position = key.latest](HoldLoss loss) {
-                          if (const auto self = weak.lock()) { self->lost(name, position, loss); }
-                        });
+  HeldKey held{.topic = name.topic, .key = name.key, .position = key.latest, .due_ms = due_ms};
+  auto on_loss = [weak = weak_from_this(), name = name, position = key.latest](HoldLoss loss) {
+    if (const auto self = weak.lock()) { self->lost(name, position, loss); }
+  };
+  thread.gateway().post(&HeldKeys::hold, std::move(held), reply_on(thread.executor(), std::move(on_loss)));
 }
 
 void WsHolds::release(Key& key) {
-  if (std::exchange(key.is_held, false)) { session_->thread()->gateway().release(key.latest); }
+  if (std::exchange(key.is_held, false)) { session_->thread()->gateway().post(&HeldKeys::release, key.latest); }
 }
 
 void WsHolds::lost(const Name& name, Position position, HoldLoss loss) {
@@ -115,7 +116,7 @@ void WsHolds::check_rights() {
   const Keys all = keys_;  // a copy, as some may be removed
   for (const auto& [name, key] : all) {
     if (!key.is_held || may_hold(session_->caller(), name.topic, name.key)) { continue; }
-    session_->thread()->gateway().release(key.latest);
+    session_->thread()->gateway().post(&HeldKeys::release, key.latest);
     lost(name, key.latest, HoldLoss::ended);
   }
 }

@@ -8,6 +8,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/access/visible_topics.hpp"
+#include "broker/service/kafka_queries.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "broker/service/session/audit.hpp"
 #include "values/partition_name.hpp"
@@ -201,7 +202,7 @@ void audit_change(const Call& call, std::string_view request, std::string_view w
 }
 
 asio::awaitable<bool> catch_up(const Call& call) {
-  return call.gateway().barrier(kCatchUpMs);
+  return call.gateway().call(&Node::barrier, kCatchUpMs);
 }
 
 std::expected<std::string, Refusal> topic_for(const Call& call, std::string_view kafka_topic,
@@ -238,12 +239,12 @@ asio::awaitable<void> keep_names(Call call, const std::vector<std::string>& name
 }
 
 asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
-  FoundPartitions found = co_await call.gateway().partitions(names_of(places));
+  FoundPartitions found = co_await query_partitions(&call.gateway(), names_of(places));
   bool is_current = true;
   if (!std::ranges::all_of(found.partitions, &FoundPartition::exists)) {
     is_current = co_await catch_up(call);
     const std::vector<std::string> names = names_of(places);
-    found = co_await call.gateway().partitions(names);
+    found = co_await query_partitions(&call.gateway(), names);
     co_await keep_names(call, names, found);
   }
   auto next = found.partitions.begin();
@@ -300,7 +301,7 @@ asio::awaitable<void> visit_topics(Call call, TopicVisit visit) {
   for (const std::string& prefix : visible.prefixes()) {
     TopicQuery query{.prefix = prefix};
     do {
-      TopicPage page = co_await call.gateway().topics(query);
+      TopicPage page = co_await call.gateway().call(&Node::topics, query);
       for (const TopicInfo& topic : page.topics) {
         auto name = visible.contain(topic.name) ? kafka_name(topic.name) : std::nullopt;
         if (name && !visit(*std::move(name), topic)) { co_return; }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka_info.hpp"
 #include "broker/kafka/connection.hpp"
 #include "broker/kafka/protocol/frame.hpp"
 #include "broker/kafka/protocol/refusal.hpp"

@@ -168,7 +168,9 @@ class Fetching {
   }
 
   /// Returns when the core has done what it was given, so that a fetch never fills its queue.
-  Served await_turn() const { static_cast<void>(co_await call_.gateway().wait_applied(places_.applied, 0)); }
+  Served await_turn() const {
+    static_cast<void>(co_await call_.gateway().call(&Node::wait_applied, places_.applied, 0U));
+  }
 
   Call call_;
   FetchRequest request_;

@@ -3,9 +3,11 @@
 #include <map>
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/kafka/apis/operations.hpp"
 #include "broker/kafka/apis/transactions.hpp"
+#include "broker/service/kafka_queries.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "values/partition_name.hpp"
 
@@ -99,7 +101,7 @@ void extend_session(const Call& call, const OffsetCommitRequest& commit) {
   heartbeat.member.id = commit.member_id;
   heartbeat.member.instance_id = commit.instance_id.value_or("");
   heartbeat.generation = commit.generation;
-  call.gateway().coordinate(std::move(heartbeat), call.thread().executor(), [](const ConsumerReply& /*reply*/) {});
+  call.gateway().post(&Kafka::coordinate, std::move(heartbeat), [](const ConsumerReply& /*reply*/) {});
 }
 
 /// `is_current`: this node has caught up.
@@ -113,7 +115,7 @@ asio::awaitable<FoundGroup> find_group(Call call, std::string name, bool is_curr
   if (const Error error = check_group_query(call, name, is_current); error != Error::none) {
     co_return std::unexpected(error);
   }
-  std::optional<KafkaGroupInfo> group = co_await call.gateway().kafka_group(std::move(name), Lags::omitted);
+  std::optional<KafkaGroupInfo> group = co_await call.gateway().call(&Kafka::group, std::move(name), Lags::omitted);
   if (!group) { co_return group; }
   std::size_t bytes = 0;
   for (const wire::KafkaMember& member : group->generation.members) { bytes += 2 * member.bytes(); }
@@ -127,7 +129,7 @@ using GroupOffsets = std::map<std::string, FoundOffset>;
 /// Adds those of the partitions that have an offset, in one turn. Without memory, the connection ends.
 asio::awaitable<void> add_offsets(Call call, const OffsetFetchRequest& request, std::string group,
                                   std::vector<std::string> partitions, GroupOffsets& offsets) {
-  std::vector<FoundOffset> found = co_await call.gateway().kafka_offsets(std::move(group), partitions);
+  std::vector<FoundOffset> found = co_await call.gateway().call(&Kafka::offsets, std::move(group), partitions);
   for (std::size_t i = 0; i < found.size(); ++i) {
     FoundOffset& each = found[i];
     each.is_unstable = each.is_unstable && request.wants_stable;
@@ -155,7 +157,7 @@ asio::awaitable<GroupOffsets> all_offsets(Call call, const OffsetFetchRequest& r
   GroupOffsets offsets;
   for (std::string after; !call.connection->is_leaving();) {
     std::vector<std::string> partitions =
-        co_await call.gateway().kafka_offset_partitions(group, after, kOffsetsPerTurn);
+        co_await call.gateway().call(&Kafka::offset_partitions, group, after, kOffsetsPerTurn);
     if (partitions.empty()) { break; }
     after = partitions.back();
     co_await add_offsets(call, request, group, std::move(partitions), offsets);
@@ -232,7 +234,7 @@ asio::awaitable<OffsetFetchResponse::Group> offsets_of(Call call, const OffsetFe
 /// A commit may have waited in its connection through an election, while its client has committed a later offset
 /// elsewhere. Nothing tells it from a fresh one, so the client needs a new connection.
 Served serve(Call call, OffsetCommitRequest request) {
-  const NodeStatus status = co_await call.gateway().status();
+  const NodeStatus status = co_await call.gateway().call(&Node::status);
   std::vector<Place> places =
       co_await look_up_for_group(call, request.group, places_of(call, request.topics, wire::Verb::subscribe));
   const bool may_be_late =
@@ -318,11 +320,11 @@ Served serve(Call call, DescribeGroupsRequest request) {
 Served serve(Call call, ListGroupsRequest request) {
   ListGroupsResponse response;
   const bool is_current = co_await catch_up(call);
-  const NodeStatus status = co_await call.gateway().status();
+  const NodeStatus status = co_await call.gateway().call(&Node::status);
   if (!is_current) { response.error = Error::coordinator_not_available; }
   if (!is_current || status.role != raft::Role::leader) { co_return call.respond(response); }
   const KafkaGroupQuery without_lags{.lags = Lags::omitted};
-  std::vector<KafkaGroupInfo> groups = co_await call.gateway().kafka_groups(without_lags);
+  std::vector<KafkaGroupInfo> groups = co_await query_kafka_groups(&call.gateway(), without_lags);
   std::ranges::sort(request.states);
   for (KafkaGroupInfo& group : groups) {
     std::string state(to_string(group.phase));

@@ -6,8 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/names/changelog.hpp"
 #include "broker/kafka/apis/handlers.hpp"
+#include "broker/service/kafka_queries.hpp"
 
 namespace weir::broker::kafka {
 
@@ -27,7 +29,7 @@ using SoughtRecord = std::expected<std::optional<TimedOffset>, Error>;
 
 asio::awaitable<SoughtRecord> seek_record(Call call, TimeSeek seek, SteadyClock::time_point deadline) {
   while (!call.connection->is_leaving() && SteadyClock::now() < deadline) {
-    const auto step = co_await call.gateway().seek_step(seek);
+    const auto step = co_await call.gateway().call(&Kafka::seek_step, seek);
     if (!step) { break; }
     if (step->is_last) { co_return step->found; }
   }
@@ -66,7 +68,7 @@ asio::awaitable<std::vector<Place>> await_ends(Call call, std::vector<ListOffset
   }
   if (ends.empty()) { co_return places; }
   const std::vector<std::string> unsettled =
-      co_await call.gateway().await_transactions(std::move(names), kAwaitTransactionsMs);
+      co_await await_transactions(&call.gateway(), std::move(names), kAwaitTransactionsMs);
   for (Place* place : ends) {
     if (std::ranges::binary_search(unsettled, place->name)) { place->error = Error::offset_not_available; }
   }

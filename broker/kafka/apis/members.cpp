@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/kafka/apis/handlers.hpp"
 
 namespace weir::broker::kafka {
@@ -60,11 +61,11 @@ asio::awaitable<Coordinated> coordinate(Call call, ConsumerCall asked) {
   }
   const std::string group = asked.group;
   const auto reply = std::make_shared<std::optional<ConsumerReply>>();
-  call.gateway().coordinate(std::move(asked), call.thread().executor(),
-                            [reply, waiting = std::weak_ptr(call.connection)](ConsumerReply given) {
-                              *reply = std::move(given);
-                              if (const auto connection = waiting.lock()) { connection->wake(); }
-                            });
+  auto keep = [reply, waiting = std::weak_ptr(call.connection)](ConsumerReply given) {
+    *reply = std::move(given);
+    if (const auto connection = waiting.lock()) { connection->wake(); }
+  };
+  call.gateway().post(&Kafka::coordinate, std::move(asked), reply_on(call.thread().executor(), std::move(keep)));
   while (!*reply && !call.connection->is_leaving()) { co_await call.connection->wait(); }
   if (*reply) {
     ClientSession& session = call.connection->session();

@@ -7,6 +7,7 @@
 #include "broker/kafka/apis/topic_ids.hpp"
 #include "broker/kafka/apis/transactions.hpp"
 #include "broker/runtime/endpoint.hpp"
+#include "broker/service/kafka_queries.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "broker/service/session/offload.hpp"
 
@@ -119,7 +120,7 @@ asio::awaitable<Listed> list_named(Call call, const MetadataRequest& request) {
     if (!listed.back().name && call.version() < kMetadataByIds) { listed.back().name = ""; }
     names.push_back(topic.value_or(""));
   }
-  const FoundPartitions found = co_await call.gateway().partitions(names);
+  const FoundPartitions found = co_await query_partitions(&call.gateway(), names);
   co_await keep_names(call, names, found);
   std::size_t creations_left = kCreatedPerRequest;
   for (std::size_t i = 0; i < listed.size(); ++i) {
@@ -238,7 +239,7 @@ Served serve(Call call, FindCoordinatorRequest request) {
   const bool is_current = co_await catch_up(call);
   if (!is_current) { co_return call.connection->leave(); }
   // The thread's copy may be older than the level, and clients do not retry that refusal.
-  const NodeStatus status = co_await call.gateway().status();
+  const NodeStatus status = co_await call.gateway().call(&Node::status);
   const Cluster cluster = cluster_of(status);
   const auto find = [&](const std::string& key) {
     return coordinator_for(cluster, key, check_coordinator_key(call, status.level, request.kind, key));

@@ -89,7 +89,7 @@ asio::awaitable<Error> PartitionRead::start() {
   const auto selector = std::make_shared<const Selector>(Selector{{pattern_of(partition_)}});
   const From from(FromOffset{cursor_.next});
   const ReadTurns::Place turn = co_await ReadTurns::take(call_.thread().turns(), ReadTurn::start);
-  const auto start = co_await call_.gateway().start_read(selector, from);
+  const auto start = co_await call_.gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return read_error(ReadError::mending); }
   if (cursor_.next < start->first_offset) { co_return Error::offset_out_of_range; }
   cursor_.selector = selector;

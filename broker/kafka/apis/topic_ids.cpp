@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/service/kafka_queries.hpp"
 #include "broker/service/read/kafka_name.hpp"
 
 namespace weir::broker::kafka {
@@ -14,11 +15,11 @@ boost::asio::awaitable<std::vector<NamedTopic>> topics_by_id(Call call, std::vec
   for (const Uuid& id : ids) {
     asked.push_back({.high = static_cast<std::uint64_t>(id.high), .low = static_cast<std::uint64_t>(id.low)});
   }
-  std::vector<std::string> names = co_await call.gateway().topic_names(asked);
+  std::vector<std::string> names = co_await query_topic_names(&call.gateway(), asked);
   bool is_current = true;
   if (std::ranges::any_of(names, &std::string::empty)) {
     is_current = co_await catch_up(call);
-    names = co_await call.gateway().topic_names(std::move(asked));
+    names = co_await query_topic_names(&call.gateway(), std::move(asked));
   }
   const Error missing = is_current ? Error::unknown_topic_id : Error::not_leader_or_follower;
   std::vector<NamedTopic> topics;
@@ -34,10 +35,10 @@ boost::asio::awaitable<std::vector<NamedTopic>> topics_by_id(Call call, std::vec
 }
 
 boost::asio::awaitable<Uuid> id_of_topic(Call call, std::string topic) {
-  std::optional<TopicInfo> found = co_await call.gateway().topic(topic);
+  std::optional<TopicInfo> found = co_await call.gateway().call(&Node::topic, topic);
   if (!found) {
     static_cast<void>(co_await catch_up(call));
-    found = co_await call.gateway().topic(std::move(topic));
+    found = co_await call.gateway().call(&Node::topic, std::move(topic));
   }
   co_return found ? uuid_of(found->uuid) : Uuid{};
 }

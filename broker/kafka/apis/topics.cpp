@@ -31,7 +31,7 @@ asio::awaitable<FoundTopic> find_topic(Call call, std::string kafka_topic, std::
   if (call.connection->is_leaving()) { co_return no_leader_confirmed(); }
   const bool is_current = co_await catch_up(call);
   if (!is_current) { co_return no_leader_confirmed(); }
-  std::optional<TopicInfo> topic = co_await call.gateway().topic(*name);
+  std::optional<TopicInfo> topic = co_await call.gateway().call(&Node::topic, *name);
   if (if_missing == IfMissing::refuse) {
     if (topic) { co_return *std::move(topic); }
     co_return refused(Error::unknown_topic_or_partition, "topic '" + kafka_topic + "' not found");

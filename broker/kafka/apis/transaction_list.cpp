@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/kafka/apis/handlers.hpp"
 #include "broker/service/read/kafka_name.hpp"
 #include "values/partition_name.hpp"
@@ -75,7 +76,7 @@ Served serve(Call call, DescribeTransactionsRequest request) {
     } else if (!is_current) {
       response.transactions.push_back({.error = Error::not_coordinator, .id = id});
     } else {
-      const std::optional<TransactionInfo> found = co_await call.gateway().transaction(id);
+      const std::optional<TransactionInfo> found = co_await call.gateway().call(&Kafka::transaction, id);
       response.transactions.push_back(described_transaction(call, id, found));
     }
     if (call.connection->is_leaving()) { co_return; }
@@ -90,14 +91,14 @@ Served serve(Call call, ListTransactionsRequest request) {
     if (std::ranges::count(kTransactionStateNames, state) == 0) { response.unknown_states.push_back(state); }
   }
   const bool is_current = co_await catch_up(call);
-  const NodeStatus status = co_await call.gateway().status();
+  const NodeStatus status = co_await call.gateway().call(&Node::status);
   if (!is_current) { response.error = Error::coordinator_load_in_progress; }
   if (!is_current || status.role != raft::Role::leader) { co_return call.respond(response); }
   std::ranges::sort(request.states);
   std::ranges::sort(request.producer_ids);
   TransactionQuery query{.only_active = request.older_than_ms >= 0};
   do {
-    TransactionPage page = co_await call.gateway().transactions(query);
+    TransactionPage page = co_await call.gateway().call(&Kafka::transactions, query);
     for (const TransactionInfo& each : page.transactions) {
       if (!passes_filters(request, each) || !call.allows(wire::Verb::transaction, each.id)) { continue; }
       if (!call.reserve(kTransactionRowBytes + (2 * each.id.size()))) { co_return; }

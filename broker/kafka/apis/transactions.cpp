@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/kafka/apis/handlers.hpp"
 #include "values/partition_name.hpp"
 
@@ -162,7 +163,7 @@ asio::awaitable<Changed> change_transaction(Call call, TransactionalProducer pro
   Written written = co_await write_request(call, std::move(request));
   // A connection for offsets may see no abort. Its arrival has to do, unless offsets have come another way since.
   if (change.action == wire::KafkaAction::stage_offsets && is_maybe_late(written)) {
-    const auto known = co_await call.gateway().transaction(change.transactor.id);
+    const auto known = co_await call.gateway().call(&Kafka::transaction, change.transactor.id);
     if (known && known->sent_offsets <= ticket.observed && arrival.request.applied > ticket.observed) {
       change.transactor.observed = arrival.request.applied;
       WriteRequest again(change);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -48,11 +49,11 @@ struct Claim {
 
 /// Applies everything committed before it takes the group for missing or for another one.
 asio::awaitable<Decision> create_group(const Claim& claim) {
-  auto found = co_await claim.thread()->gateway().group(claim.group(), GroupDetail::settings);
+  auto found = co_await claim.thread()->gateway().call(&ConsumerGroups::group, claim.group(), GroupDetail::settings);
   if (fits_claim(found, claim.asked.begin)) { co_return Decision{}; }
   Decision passed = co_await pass_barrier(claim.thread(), claim.asked.timeout_ms);
   if (!passed) { co_return passed; }
-  found = co_await claim.thread()->gateway().group(claim.group(), GroupDetail::settings);
+  found = co_await claim.thread()->gateway().call(&ConsumerGroups::group, claim.group(), GroupDetail::settings);
   if (fits_claim(found, claim.asked.begin)) { co_return Decision{}; }
   const WriteOptions options{.timeout_ms = claim.asked.timeout_ms};
   const Written created =

@@ -90,7 +90,7 @@ boost::asio::awaitable<std::expected<Claimable, Failure>> read_lease(std::shared
     auto batch = co_await result_of(thread->gateway(), &Gateway::read, selector, state, limits, thread->executor());
     if (!batch) { co_return std::unexpected(failure_of(batch.error())); }
     if (batch->applied < end) {
-      const bool has_applied = co_await thread->gateway().wait_applied(end, asked.timeout_ms);
+      const bool has_applied = co_await thread->gateway().call(&Node::wait_applied, end, asked.timeout_ms);
       if (!has_applied) { co_return std::unexpected(behind("this node lacks the claimed events; ask another node")); }
       continue;
     }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "broker/runtime/hop.hpp"
@@ -32,7 +33,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
   const std::string& topic = result.dead_letter_topic;
   auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, asked.partition.value_or(0))}});
   const From from = FromOffset{asked.from};
-  const auto start = co_await thread->gateway().start_read(selector, from);
+  const auto start = co_await thread->gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
   if (asked.partition >= start->partitions) {
     co_return std::unexpected(not_found("topic '" + topic + "' has no partition " + std::to_string(*asked.partition)));
@@ -105,7 +106,7 @@ boost::asio::awaitable<std::expected<Replayed, Failure>> replay_letters(std::sha
   Decision allowed = authorize(session->caller(), wire::Verb::group, asked.group);
   if (allowed) { allowed = co_await pass_barrier(thread, asked.timeout_ms); }
   if (!allowed) { co_return std::unexpected(std::move(allowed.error())); }
-  const auto group = co_await thread->gateway().group(asked.group, GroupDetail::settings);
+  const auto group = co_await thread->gateway().call(&ConsumerGroups::group, asked.group, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(asked.group)); }
   Replayed result{.dead_letter_topic = group->dead_letters.topic};
   if (result.dead_letter_topic.empty()) {

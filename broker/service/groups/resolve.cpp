@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/service/session/barrier.hpp"
 
 namespace weir::broker {
@@ -37,7 +38,7 @@ boost::asio::awaitable<std::expected<Resolution, Failure>> plan_resolution(std::
                                                                            std::uint32_t timeout_ms) {
   auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  const auto group = co_await thread->gateway().group(asked.group, GroupDetail::ranges);
+  const auto group = co_await thread->gateway().call(&ConsumerGroups::group, asked.group, GroupDetail::ranges);
   if (!group) { co_return std::unexpected(no_group(asked.group)); }
   asked.order = group->order;
   std::expected<Resolution, Failure> found = cannot_resolve(

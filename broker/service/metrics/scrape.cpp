@@ -5,8 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/core/state/tables/kafka/kafka_groups.hpp"
 #include "broker/runtime/wall_clock.hpp"
+#include "broker/service/kafka_queries.hpp"
 
 namespace weir::broker {
 
@@ -22,13 +24,13 @@ boost::asio::awaitable<TopicShares> topic_shares(Gateway* gateway, ServiceMetric
   BusyTopics& topics = metrics->busy_topics;
   for (std::size_t page = 0; page < BusyTopics::kPagesPerScrape; ++page) {
     const TopicQuery asked = topics.next();
-    const TopicPage found = co_await gateway->topics(asked);
+    const TopicPage found = co_await gateway->call(&Node::topics, asked);
     if (topics.look(asked, found)) { break; }
   }
   std::vector<TopicInfo> named;
   const std::vector<std::string> names = topics.named();
   for (const std::string& name : names) {
-    auto found = co_await gateway->topic(name);
+    auto found = co_await gateway->call(&Node::topic, name);
     if (found) { named.push_back(*std::move(found)); }
   }
   co_return topics.shares(position, std::move(named));
@@ -73,12 +75,12 @@ std::string kafka_group_metrics(const KafkaGroupCounters& all, std::span<const K
 }  // namespace
 
 boost::asio::awaitable<std::string> scrape_metrics(Gateway* gateway, ServiceMetrics* metrics, Surroundings shell) {
-  const NodeStatus status = co_await gateway->status();
+  const NodeStatus status = co_await gateway->call(&Node::status);
   const Counters counters = co_await gateway->counters();
   const GroupQuery first_groups{.count_max = kGroupsInMetrics, .looks_max = kLooksForMetrics};
-  const auto groups = co_await gateway->groups(first_groups);
+  const auto groups = co_await gateway->call(&ConsumerGroups::groups, first_groups);
   const KafkaGroupQuery first_of_kafka{.lags = Lags::computed, .count_max = kGroupsInMetrics};
-  const auto kafka_groups = co_await gateway->kafka_groups(first_of_kafka);
+  const auto kafka_groups = co_await query_kafka_groups(gateway, first_of_kafka);
   TopicShares topics;
   if (status.caught_up) { topics = co_await topic_shares(gateway, metrics, status.position); }
   const Scrape scrape{.status = status, .counters = counters, .shell = shell, .topics = std::move(topics)};

@@ -32,7 +32,7 @@ asio::awaitable<std::expected<Position, Failure>> place_of_until(std::shared_ptr
   const auto* const offset = std::get_if<Offset>(&plan.until);
   const From beyond = offset != nullptr ? From(FromOffset{offset->next()})
                                         : From(FromTime{std::get<UntilTime>(plan.until).time_ms + 1});
-  const auto start = co_await thread->gateway().start_read(plan.selector, beyond);
+  const auto start = co_await thread->gateway().call(&Node::start_read, *plan.selector, beyond);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
   // A start lies before a whole entry, so only the first event beyond tells the place.
   const auto next = co_await read_retained(thread, plan.selector, start->state, 1);

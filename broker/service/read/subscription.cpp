@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
@@ -27,7 +28,7 @@ asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<N
   }
   if (!plan.min_position) { co_return std::expected<void, Failure>{}; }
   const std::uint32_t patience = std::max<std::uint32_t>(plan.wait_ms, 1);
-  const bool applied = co_await thread->gateway().wait_applied(*plan.min_position, patience);
+  const bool applied = co_await thread->gateway().call(&Node::wait_applied, *plan.min_position, patience);
   if (!applied) {
     co_return std::unexpected(behind("position " + std::to_string(plan.min_position->value) +
                                      " is not applied on this node yet; wait=2s waits for it"));
@@ -81,7 +82,7 @@ asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_
   std::optional<ReadTurns::Place> place = co_await ReadTurns::take(thread->turns(), ReadTurn::start);
   // The search for a key may be long, and takes turns by itself.
   if (std::holds_alternative<FromKey>(plan.from)) { place.reset(); }
-  auto start = co_await thread->gateway().start_read(plan.selector, plan.from);
+  auto start = co_await thread->gateway().call(&Node::start_read, *plan.selector, plan.from);
   co_return start;
 }
 
@@ -94,7 +95,7 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
       is_time_in_offsets(start, plan) || (start && start->may_be_stale_offset)) {
     auto passed = co_await pass_barrier(thread, plan.timeout_ms);
     if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-    start = co_await thread->gateway().start_read(plan.selector, plan.from);
+    start = co_await thread->gateway().call(&Node::start_read, *plan.selector, plan.from);
   }
   if (is_beyond(start, plan)) {
     co_return std::unexpected(epoch_changed("this log has never reached the cursor's position", epoch));
@@ -114,7 +115,7 @@ asio::awaitable<std::expected<ReadStart, Failure>> finish_search(std::shared_ptr
     if ((has_left && has_left()) || thread->draining()) { co_return std::unexpected(failure_of(ReadError::stopping)); }
     const Position searched_to = start.rest->up_to.value_or(start.last_position);
     const From rest(*std::move(start.rest));
-    auto more = co_await thread->gateway().start_read(selector, rest);
+    auto more = co_await thread->gateway().call(&Node::start_read, *selector, rest);
     if (!more) { co_return std::unexpected(failure_of(more.error())); }
     if (more->state.after < searched_to) { start.state.after = more->state.after; }
     start.rest = std::move(more->rest);
@@ -127,7 +128,7 @@ asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<N
                                                                std::uint32_t timeout_ms, std::string epoch) {
   auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  const auto group = co_await thread->gateway().group(name, GroupDetail::settings);
+  const auto group = co_await thread->gateway().call(&ConsumerGroups::group, name, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(name)); }
   co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
 }

@@ -7,7 +7,7 @@ namespace weir::broker {
 
 boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_ptr<NetThread> thread,
                                                                   std::uint32_t timeout_ms) {
-  const bool confirmed = co_await thread->gateway().barrier(timeout_ms);
+  const bool confirmed = co_await thread->gateway().call(&Node::barrier, timeout_ms);
   if (confirmed) { co_return std::expected<void, Failure>{}; }
   const auto status = co_await thread->status();
   std::string why = "no leader confirmed to " + status->name + " in time what is committed; last contact " +
@@ -22,11 +22,11 @@ boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(std::s
     co_return std::expected<void, Failure>{};
   }
   // The thread's copy may be from just before.
-  NodeStatus status = co_await thread->gateway().status();
+  NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (status.caught_up) { co_return std::expected<void, Failure>{}; }
   auto passed = co_await pass_barrier(thread, timeout_ms);
   if (passed) { co_return passed; }
-  status = co_await thread->gateway().status();
+  status = co_await thread->gateway().call(&Node::status);
   if (!status.leader) { co_return passed; }
   co_return std::unexpected(behind(status.name + " has just started and is applying its log, at entry " +
                                    std::to_string(status.applied_index.value) + " of " +

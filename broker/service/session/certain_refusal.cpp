@@ -39,7 +39,7 @@ std::shared_ptr<const Selector> partition_selector(std::string_view topic, std::
 
 asio::awaitable<std::optional<ReadEvent>> event_at(std::shared_ptr<NetThread> thread,
                                                    std::shared_ptr<const Selector> selector, Offset offset) {
-  const auto start = co_await thread->gateway().start_read(selector, FromOffset{offset});
+  const auto start = co_await thread->gateway().call(&Node::start_read, *selector, FromOffset{offset});
   if (!start) { co_return std::nullopt; }
   const ReadLimits one{.events_max = 1};
   auto batch = co_await result_of(thread->gateway(), &Gateway::read, selector, start->state, one, thread->executor());
@@ -54,7 +54,7 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
   if (!publish.lone_event && !publish.expected_next) { co_return std::nullopt; }
   if (publish.expected_next) {
     const auto selector = partition_selector(publish.topic, publish.expected_partition);
-    const auto start = co_await thread->gateway().start_read(selector, FromLatest{});
+    const auto start = co_await thread->gateway().call(&Node::start_read, *selector, FromLatest{});
     // Requests in progress may still advance the topic to the expected offset, but nothing moves it back.
     const bool passed = start && start->next_offset > *publish.expected_next;
     if (passed) { co_return refusal_of_kind(wire::RefusalKind::expectation_failed, start->next_offset); }
@@ -64,7 +64,7 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
   WEIR_CHECK(view.has_value());
   const wire::EventView event = view->event(0);
   wire::IdClaim id{.topic = publish.topic, .source = std::string(event.source), .id = std::string(event.id)};
-  const auto found = co_await thread->gateway().find_id(std::move(id));
+  const auto found = co_await thread->gateway().call(&Node::find_id, std::move(id));
   if (!found || !*found) { co_return std::nullopt; }
   const std::uint64_t now_ms = wall_clock_ms();
   if (is_over(**found, now_ms)) { co_return std::nullopt; }

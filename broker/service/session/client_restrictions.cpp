@@ -31,7 +31,7 @@ boost::asio::awaitable<std::vector<std::uint32_t>> events_lacking_keys(std::shar
   for (const std::uint32_t ordinal : ordinals) { is_compacted.try_emplace(destination(events, ordinal)); }
   for (auto& row : is_compacted) {
     std::string name(row.first);
-    const auto topic = co_await thread->gateway().topic(std::move(name));
+    const auto topic = co_await thread->gateway().call(&Node::topic, std::move(name));
     const wire::TopicSettings own = topic ? topic->settings : wire::TopicSettings{};
     row.second = thread->senders().defaults.in_force(row.first, own).compact.value_or(false);
   }

@@ -22,7 +22,8 @@ boost::asio::awaitable<std::expected<EventsRemoved, Failure>> remove_events(std:
                                                                             RemovalRequest asked) {
   Decision allowed = authorize(session->caller(), wire::Verb::topic, asked.query.topic);
   if (!allowed) { co_return std::unexpected(std::move(allowed.error())); }
-  PlannedRemoval plan = co_await session->thread()->gateway().plan_removal(std::move(asked.query), asked.timeout_ms);
+  PlannedRemoval plan =
+      co_await session->thread()->gateway().call(&Node::plan_removal, std::move(asked.query), asked.timeout_ms);
   if (!plan) { co_return removal_failure(plan.error()); }
   EventsRemoved removed{.count = plan->change.removal.events.size(), .next = std::move(plan->next)};
   if (asked.is_dry_run || removed.count == 0) { co_return removed; }

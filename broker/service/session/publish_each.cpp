@@ -232,7 +232,7 @@ boost::asio::awaitable<Decision> EachPublisher::read_topics() {
     return true;
   });
   for (auto& [name, facts] : topics_) {
-    const auto topic = co_await session_->thread()->gateway().topic(name);
+    const auto topic = co_await session_->thread()->gateway().call(&Node::topic, name);
     const wire::TopicSettings own = topic ? topic->settings : wire::TopicSettings{};
     const Defaults& defaults = session_->thread()->senders().defaults;
     facts = TopicFacts{.dedup = defaults.in_force(name, own).dedup_ms.kind,

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "broker/runtime/hop.hpp"
+#include "broker/service/kafka_queries.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -72,7 +73,7 @@ asio::awaitable<std::vector<ConnectionInfo>> with_lags(std::shared_ptr<NetThread
     }
   }
   if (lagging.empty()) { co_return connections; }
-  const FoundPartitions found = co_await thread->gateway().partitions(std::move(names));
+  const FoundPartitions found = co_await query_partitions(&thread->gateway(), std::move(names));
   for (std::size_t i = 0; i < lagging.size(); ++i) {
     SubscriptionInfo& each = *lagging[i];
     const PartitionInfo& ends = found.partitions[i].info;

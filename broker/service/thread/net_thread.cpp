@@ -82,7 +82,7 @@ NetThread::NetThread(std::size_t number, asio::io_context& net, std::shared_ptr<
       credentials_(server_->config.admin, server_->config.jwt),
       ticker_(net),
       leaving_timer_(net) {
-  gateway().follow(live_);
+  gateway().post(&Node::follow, live_);
 }
 
 void NetThread::add(Client* client) {
@@ -132,7 +132,7 @@ std::shared_ptr<const NodeStatus> NetThread::known_status() const {
 
 asio::awaitable<std::shared_ptr<const NodeStatus>> NetThread::status() {
   if (!known_status()) {
-    auto status = co_await gateway().status();
+    auto status = co_await gateway().call(&Node::status);
     status_ = std::make_shared<const NodeStatus>(std::move(status));
     status_at_ = SteadyClock::now();
   }

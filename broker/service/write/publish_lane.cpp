@@ -6,6 +6,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
+
 namespace weir::broker {
 namespace asio = boost::asio;
 
@@ -60,8 +62,8 @@ void PublishLane::take(Requests requests) {
       self->answer(std::move(done), std::move(outcome));
     };
     if (pipeline != nullptr) {
-      node_.produce(std::move(pipeline), std::get<wire::PublishView>(std::move(request)), options.timeout_ms,
-                    std::move(reply));
+      node_.feature<Kafka>().produce(std::move(pipeline), std::get<wire::PublishView>(std::move(request)),
+                                     options.timeout_ms, std::move(reply));
     } else {
       node_.write(std::move(request), options.timeout_ms, std::move(reply), trace);
     }

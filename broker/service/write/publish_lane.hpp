@@ -39,7 +39,7 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
         after_turn_(std::move(after_turn)) {}
 
   /// Called on the net thread, where `done` runs later, in the order in which the answers arrive. Protocols do not call
-  /// this, but ClientSession::write(). `pipeline` is for Kafka's record batches, and only for them (Node::produce).
+  /// this, but ClientSession::write(). `pipeline` is for Kafka's record batches, and only for them (Kafka::produce).
   void write(WriteRequest request, WriteOptions options, Done done, SharedPipeline pipeline = nullptr);
 
   /// Net thread. True while a `done` runs: others may follow.

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/core/history/archive/archive_format.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
 #include "tests/sim/memory_bucket.hpp"
 
 namespace weir::broker::test {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "broker/core/history/archive/archive_format.hpp"
-#include "broker/core/history/archive/sweep.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
+#include "broker/core/features/archive/sweep.hpp"
 #include "broker/core/history/packer/skipped_merges.hpp"
 #include "storage/packs/pack_writer.hpp"
 #include "tests/sim/pack_events.hpp"

@@ -2,7 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/core/history/archive/archive_format.hpp"
+#include "broker/core/features/archive/archive.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "tests/support/core/bucket_node.hpp"
 
@@ -36,7 +37,7 @@ void keep_last(BucketNode& one, const std::string& topic, std::uint64_t count) {
 
 std::expected<GivenUp, ChangeRefusal> give_up(BucketNode& one, std::uint64_t pack, GiveUp how) {
   std::optional<std::expected<GivenUp, ChangeRefusal>> result;
-  one.node->give_up_pack(pack, how, [&result](auto given_up) { result = std::move(given_up); });
+  one.node->feature<Archive>().give_up_pack(pack, how, [&result](auto given_up) { result = std::move(given_up); });
   one.pass_until([&result] { return result.has_value(); });
   return result.value();
 }

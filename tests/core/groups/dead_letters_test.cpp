@@ -7,6 +7,7 @@
 #include <map>
 #include <tuple>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker::test {
@@ -51,7 +52,7 @@ class DeadLetters : public testing::Test {
     for (const auto kind : {wire::ClaimKind::events, wire::ClaimKind::single}) {
       write(wire::GroupChange{
           .group = "g", .action = GroupAction::claim, .to = Position{1}, .lease_ms = 60'000, .kind = kind});
-      const std::uint64_t lease = alone.node->group("g")->leases.at(0).lease;
+      const std::uint64_t lease = alone.node->feature<ConsumerGroups>().group("g")->leases.at(0).lease;
       write(wire::GroupChange{.group = "g", .action = GroupAction::nack, .lease = lease, .reason = "no price"});
     }
   }
@@ -84,7 +85,7 @@ TEST_F(DeadLetters, AreStoredWithTheStepPastTheEvent) {
   EXPECT_EQ(next_from(), Position{1}) << "no worker gets it any more";
   pass_ms(300);
   EXPECT_EQ(letters(), 1U);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{1});
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{1});
   const wire::PublishView batch = last_batch();
   ASSERT_EQ(batch.event_count(), 1U);
   const wire::EventView letter = batch.event(0);
@@ -111,12 +112,12 @@ TEST_F(DeadLetters, OfSeveralEventsShareTheirFsyncs) {
                               .to = Position{position},
                               .lease_ms = 60'000,
                               .kind = kind});
-      const std::uint64_t lease = alone.node->group("g")->leases.at(0).lease;
+      const std::uint64_t lease = alone.node->feature<ConsumerGroups>().group("g")->leases.at(0).lease;
       write(wire::GroupChange{.group = "g", .action = GroupAction::nack, .lease = lease, .reason = "no price"});
     }
   }
   pass_ms(300);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{2});
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{2});
   const wire::PublishView batch = last_batch();
   ASSERT_EQ(batch.request_count(), 2U) << "one entry has both letters";
   EXPECT_EQ(batch.id(0), "g/t/0");
@@ -131,7 +132,8 @@ TEST_F(DeadLetters, AnEventGetsOneHoweverOftenItDies) {
   kill_first();
   pass_ms(300);
   EXPECT_EQ(letters(), 1U);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{1}) << "its group goes on all the same";
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{1})
+      << "its group goes on all the same";
 }
 
 TEST_F(DeadLetters, WaitUntilTheirTopicCanBeWritten) {
@@ -142,12 +144,12 @@ TEST_F(DeadLetters, WaitUntilTheirTopicCanBeWritten) {
   EXPECT_EQ(letters(), 0U);
   EXPECT_THAT(alone.notices, Contains(HasSubstr("cannot be written to the topic 'dead'")));
   pass_ms(10'000);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{}) << "nothing is lost";
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{}) << "nothing is lost";
   EXPECT_EQ(next_from(), Position{1}) << "and the group goes on";
   write(wire::TopicChange{.topic = "dead", .action = wire::TopicAction::put, .settings = {}});
   pass_ms(21'000);
   EXPECT_EQ(letters(), 1U);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{1});
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{1});
 }
 
 TEST_F(DeadLetters, ThatCannotBeWrittenAreShownAsDeadAllTheTimeAndAsNobodysLease) {
@@ -161,7 +163,7 @@ TEST_F(DeadLetters, ThatCannotBeWrittenAreShownAsDeadAllTheTimeAndAsNobodysLease
                               .kind = kind,
                               .parts = {{.lane = 0, .count = 1, .from = Position{}, .to = Position{1}}},
                               .claim_id = 7});
-      const GroupInfo held = alone.node->group("g").value();
+      const GroupInfo held = alone.node->feature<ConsumerGroups>().group("g").value();
       ASSERT_EQ(std::tuple(held.dead, held.leases.size()), std::tuple(0U, 1U)) << "a worker may yet finish it";
       if (is_nacked) {
         write(wire::GroupChange{
@@ -171,7 +173,7 @@ TEST_F(DeadLetters, ThatCannotBeWrittenAreShownAsDeadAllTheTimeAndAsNobodysLease
     }
     for (int look = 0; look < 25; ++look) {
       pass_ms(1'000);
-      const GroupInfo group = alone.node->group("g").value();
+      const GroupInfo group = alone.node->feature<ConsumerGroups>().group("g").value();
       ASSERT_EQ(std::tuple(group.dead, group.waiting, group.leases.size(), group.oldest_waiting.size()),
                 std::tuple(1U, 0U, 0U, 1U));
       ASSERT_EQ(group.oldest_waiting[0].reason, is_nacked ? "no price" : "lease expired");
@@ -187,7 +189,7 @@ TEST_F(DeadLetters, AnEventThatRetentionRemovedIsPassedOver) {
   write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
   pass_ms(300);
   EXPECT_EQ(letters(), 0U);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{1});
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{1});
   EXPECT_THAT(alone.notices, Contains(HasSubstr("group 'g' passes over position 1")));
 }
 
@@ -204,7 +206,7 @@ TEST_F(DeadLetters, ALeaseThatALeaderLeftBehindExpires) {
   EXPECT_EQ(letters(), 0U);
   pass_ms(2'000);
   EXPECT_EQ(letters(), 1U);
-  EXPECT_EQ(alone.node->group("g")->committed, Position{1});
+  EXPECT_EQ(alone.node->feature<ConsumerGroups>().group("g")->committed, Position{1});
 }
 
 TEST_F(DeadLetters, AreNotReadByTheirOwnGroup) {
@@ -213,7 +215,8 @@ TEST_F(DeadLetters, AreNotReadByTheirOwnGroup) {
   pass_ms(300);
   ASSERT_EQ(letters(), 1U);
   std::vector<GroupInfo> groups;
-  alone.node->groups({}, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
+  alone.node->feature<ConsumerGroups>().groups({},
+                                               [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
   ASSERT_THAT(groups, testing::SizeIs(1));
   EXPECT_EQ(groups[0].lag, 1U) << "the second event, not the letter";
   ASSERT_TRUE(groups[0].oldest_ms);
@@ -230,7 +233,8 @@ TEST_F(DeadLetters, TheListOfGroupsEndsWhereItWouldCostTooMuch) {
   alone.adapt = [](NodeConfig& config) { config.looks_per_turn = 1; };
   start();
   std::vector<GroupInfo> groups{GroupInfo{}};
-  alone.node->groups({.looks_max = 1}, [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
+  alone.node->feature<ConsumerGroups>().groups({.looks_max = 1},
+                                               [&groups](std::vector<GroupInfo> found) { groups = std::move(found); });
   alone.take_turns();
   EXPECT_THAT(groups, IsEmpty());
 }

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "raft/random.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "values/checksum.hpp"
@@ -333,7 +334,7 @@ TEST_F(Dispatch, AFailingEventHoldsUpItsLaneUntilItIsADeadLetter) {
   EXPECT_EQ(claim(1), "L1: 1");
   nack(1, 50);
   EXPECT_EQ(claim(), "L2: 3");
-  const GroupInfo info = three.node->group("g").value();
+  const GroupInfo info = three.node->feature<ConsumerGroups>().group("g").value();
   EXPECT_EQ(std::tuple(info.unfinished, info.waiting, info.blocked), std::tuple(3U, 1U, 1U));
   pass_ms(50);
   EXPECT_EQ(claim(), "L3: 1 x1");

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/core/groups/claim_plan.hpp"
+#include "broker/core/features/groups/claim_plan.hpp"
 #include "raft/random.hpp"
 #include "tests/support/core/samples.hpp"
 #include "values/checksum.hpp"

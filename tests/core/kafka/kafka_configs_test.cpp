@@ -2,6 +2,7 @@
 // (docs/design/kafka.md#configs).
 #include <gtest/gtest.h>
 
+#include "broker/core/features/standby/standby_feed.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
 #include "values/stored_header.hpp"
@@ -98,8 +99,8 @@ TEST(KafkaConfigs, AStandbyLearnsOfATopicThatIsOpenedWithPartitions) {
   const StandbyCursor before{.index = one.state().applied_index(), .scanned = {}};
   one.write(wire::KafkaChange{.action = wire::KafkaAction::open_topic, .name = "t", .partitions = 3});
   std::vector<std::string> changed;
-  one.node->read_for_standby(Pattern::parse_stored("**").value(), before,
-                             [&changed](const auto& page) { changed = page.value().changed; });
+  one.node->feature<StandbyFeed>().read(Pattern::parse_stored("**").value(), before,
+                                        [&changed](const auto& page) { changed = page.value().changed; });
   one.settle();
   EXPECT_EQ(changed, std::vector<std::string>{"t"});
 }

@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "broker/core/kafka/kafka_listings.hpp"
+#include "broker/core/features/kafka/kafka_listings.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 
 namespace weir::broker::test {

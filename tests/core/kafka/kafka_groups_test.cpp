@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "tests/support/core/instructions.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
@@ -59,11 +60,11 @@ class KafkaGroupsTest : public testing::Test {
   /// Nothing: the join waits for its rebalance.
   std::optional<ConsumerError> join(const std::string& group) {
     joined.reset();
-    on.node->coordinate({.action = ConsumerAction::join,
-                         .group = group,
-                         .member = {.session_ms = 60'000, .protocols = {{"range", ""}}},
-                         .protocol_type = "consumer"},
-                        [this](const ConsumerReply& reply) { joined = reply.error; });
+    on.node->feature<Kafka>().coordinate({.action = ConsumerAction::join,
+                                          .group = group,
+                                          .member = {.session_ms = 60'000, .protocols = {{"range", ""}}},
+                                          .protocol_type = "consumer"},
+                                         [this](const ConsumerReply& reply) { joined = reply.error; });
     return joined;
   }
   [[nodiscard]] const KafkaGroups& groups() const { return on.state().kafka().groups; }
@@ -83,10 +84,10 @@ TEST_F(KafkaGroupsTest, ARequestCostsWhatItAsksFor) {
     on.write(commit("without members", size));
     return std::vector{
         instructions_of([&] { EXPECT_EQ(text_of(on.write(commit("g", 1, last))), "done"); }),
-        instructions_of([&] { EXPECT_TRUE(on.node->kafka_offsets("g", asked).back().commit); }),
-        instructions_of([&] { EXPECT_EQ(on.node->kafka_offset_partitions("g", "t", 2).size(), 2U); }),
-        instructions_of([&] { EXPECT_TRUE(on.node->kafka_group("without members", Lags::omitted)); }),
-        instructions_of([&] { EXPECT_EQ(on.node->kafka_groups({}).groups.size(), 2U); }),
+        instructions_of([&] { EXPECT_TRUE(on.node->feature<Kafka>().offsets("g", asked).back().commit); }),
+        instructions_of([&] { EXPECT_EQ(on.node->feature<Kafka>().offset_partitions("g", "t", 2).size(), 2U); }),
+        instructions_of([&] { EXPECT_TRUE(on.node->feature<Kafka>().group("without members", Lags::omitted)); }),
+        instructions_of([&] { EXPECT_EQ(on.node->feature<Kafka>().groups({}).groups.size(), 2U); }),
     };
   };
   const std::vector<std::uint64_t> few = costs(50);
@@ -100,12 +101,13 @@ TEST_F(KafkaGroupsTest, PagesHaveEachPartitionOnceWhetherItsOffsetIsCommittedOrU
   on.write(commit("g", 3));
   on.write(commit("h", 9));
   for (const char* partition : {"t$1", "t$10", "t$7"}) { stage_offset("g", partition); }
-  EXPECT_THAT(on.node->kafka_offset_partitions("g", "", 2), ElementsAre("t", "t$1"));
-  EXPECT_THAT(on.node->kafka_offset_partitions("g", "t$1", 2), ElementsAre("t$10", "t$2"));
-  EXPECT_THAT(on.node->kafka_offset_partitions("g", "t$2", 2), ElementsAre("t$7"));
-  EXPECT_THAT(on.node->kafka_offset_partitions("g", "t$7", 2), ElementsAre());
+  EXPECT_THAT(on.node->feature<Kafka>().offset_partitions("g", "", 2), ElementsAre("t", "t$1"));
+  EXPECT_THAT(on.node->feature<Kafka>().offset_partitions("g", "t$1", 2), ElementsAre("t$10", "t$2"));
+  EXPECT_THAT(on.node->feature<Kafka>().offset_partitions("g", "t$2", 2), ElementsAre("t$7"));
+  EXPECT_THAT(on.node->feature<Kafka>().offset_partitions("g", "t$7", 2), ElementsAre());
   std::string found;
-  for (const FoundOffset& each : on.node->kafka_offsets("g", std::vector<std::string>{"t", "t$1", "t$7", "t$8"})) {
+  for (const FoundOffset& each :
+       on.node->feature<Kafka>().offsets("g", std::vector<std::string>{"t", "t$1", "t$7", "t$8"})) {
     found.append(each.commit ? "c" : "-").append(each.is_unstable ? "u " : "- ");
   }
   EXPECT_EQ(found, "c- cu -u -- ");

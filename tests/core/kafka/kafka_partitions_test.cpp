@@ -1,6 +1,7 @@
 // Topics with partitions, in the log and in packs (docs/design/kafka.md#partitions).
 #include <gtest/gtest.h>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
@@ -140,7 +141,7 @@ TEST_P(PartitionsTest, DeletedRecordsAreHiddenAtOnceAndThenRemoved) {
   };
   EXPECT_EQ(truncate(7), "expectation_failed(0)");
   EXPECT_EQ(truncate(3), "done");
-  EXPECT_EQ(one.node->partitions(Lines{"t$1"}).partitions.at(0).info.first_offset, Offset{3});
+  EXPECT_EQ(one.node->feature<Kafka>().partitions(Lines{"t$1"}).partitions.at(0).info.first_offset, Offset{3});
   one.pass_ms(3'000);
   EXPECT_EQ(read("t"), (Lines{"t$1 3", "t$1 4", "t$1 5"}));
   EXPECT_EQ(truncate(6), "done");

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "broker/core/kafka/rebalance.hpp"
+#include "broker/core/features/kafka/rebalance.hpp"
 #include "tests/support/core/instructions.hpp"
 
 namespace weir::broker::test {

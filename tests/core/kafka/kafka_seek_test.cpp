@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/reading/timestamp_spans.hpp"
 #include "tests/storage/memory_pack.hpp"
 #include "tests/support/core/bucket_node.hpp"
@@ -44,8 +45,8 @@ void store_built(PackedNode& one, wire::PublishBuilder& builder) {
 
 std::expected<SeekStep, ReadError> step_of_seek(PackedNode& one, const std::string& partition, Sought time_ms) {
   std::expected<SeekStep, ReadError> result = std::unexpected(ReadError::stopping);
-  one.node->seek_step({.partition = partition, .end = Offset{kNumberLimit}, .time_ms = time_ms},
-                      [&result](const std::expected<SeekStep, ReadError>& step) { result = step; });
+  one.node->feature<Kafka>().seek_step({.partition = partition, .end = Offset{kNumberLimit}, .time_ms = time_ms},
+                                       [&result](const std::expected<SeekStep, ReadError>& step) { result = step; });
   one.settle();
   return result;
 }
@@ -101,7 +102,7 @@ class RandomSeeks : public testing::TestWithParam<std::uint64_t> {
   }
 
   PartitionInfo bounds_of(const std::string& partition) {
-    return one.node->partitions({&partition, 1}).partitions.at(0).info;
+    return one.node->feature<Kafka>().partitions({&partition, 1}).partitions.at(0).info;
   }
 
   void delete_records() {

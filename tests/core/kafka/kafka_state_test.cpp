@@ -1,7 +1,7 @@
 // What apply makes of Kafka's producers and groups (docs/design/kafka.md).
 #include <gtest/gtest.h>
 
-#include "broker/core/kafka/kafka_listings.hpp"
+#include "broker/core/features/kafka/kafka_listings.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
 

@@ -1,5 +1,5 @@
 // How long a leader pauses between the pieces of a large transaction.
-#include "broker/core/kafka/piece_pace.hpp"
+#include "broker/core/features/kafka/piece_pace.hpp"
 
 #include <gtest/gtest.h>
 

@@ -3,8 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/core/kafka/offset_forecasts.hpp"
-#include "broker/core/kafka/transaction_plan.hpp"
+#include "broker/core/features/kafka/kafka.hpp"
+#include "broker/core/features/kafka/offset_forecasts.hpp"
+#include "broker/core/features/kafka/transaction_plan.hpp"
 #include "broker/core/state/apply/transaction_rules.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
 #include "tests/support/core/kafka_samples.hpp"
@@ -222,8 +223,8 @@ TEST_F(Transactions, AnEndOffsetWaitsOnlyForThoseThatHadSentOffsetsAtItsArrival)
   const std::vector<std::string> names{"t", "u"};
   std::vector<std::vector<std::string>> responses;
   for (const std::uint32_t timeout_ms : {100U, 60'000U}) {
-    on.node->await_transactions(names, timeout_ms,
-                                [&](std::vector<std::string> left) { responses.push_back(std::move(left)); });
+    on.node->feature<Kafka>().await_transactions(
+        names, timeout_ms, [&](std::vector<std::string> left) { responses.push_back(std::move(left)); });
   }
   ask(second, stage_offsets, {{"t"}});
   on.pass_ms(500);
@@ -263,7 +264,7 @@ TEST_F(Transactions, TooManyPartitionsChangeNothing) {
   std::vector<wire::KafkaOffset> many(kTransactionPartsMax);
   for (std::size_t i = 0; i < many.size(); ++i) { many[i].partition = std::to_string(i); }
   EXPECT_EQ(ask(by, extend_transaction, many), "quota_exceeded(0)");
-  EXPECT_EQ(on.node->transaction("a")->partitions, std::vector<std::string>{"t"});
+  EXPECT_EQ(on.node->feature<Kafka>().transaction("a")->partitions, std::vector<std::string>{"t"});
   many.pop_back();
   EXPECT_EQ(ask(by, extend_transaction, many), "done");
 }

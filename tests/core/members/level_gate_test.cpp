@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker::test {
@@ -214,8 +215,9 @@ TEST_F(NodeLevel, Fault040AnOlderNodeIsLetInNoMore) {
   // It was connected before, waiting to be added.
   three.node->peer_up(hello_of("n4", "", 4));
   std::string answer;
-  three.node->change_members({.action = MemberAction::add, .node = "n4"}, 1'000,
-                             [&answer](const auto& done) { answer = done ? "done" : done.error().detail; });
+  three.node->feature<Admin>().change_members(
+      {.action = MemberAction::add, .node = "n4"}, 1'000,
+      [&answer](const auto& done) { answer = done ? "done" : done.error().detail; });
   three.settle();
   EXPECT_THAT(answer, HasSubstr("'n4' runs an older weir"));
 }

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -113,8 +114,9 @@ TEST(NodeMembers, Fault024WhoIsAddedIsTheLifeThatKnockedLastNotTheOneWhoseConnec
   EXPECT_FALSE(three.node->judge(next_life)) << "CONFIG names another";
   const auto change = [&three](MemberAction action) {
     bool done = false;
-    three.node->change_members({.action = action, .node = "n3", .raft_address = {}, .http_address = {}}, 1'000,
-                               [&](auto result) { done = result.has_value(); });
+    three.node->feature<Admin>().change_members(
+        {.action = action, .node = "n3", .raft_address = {}, .http_address = {}}, 1'000,
+        [&](auto result) { done = result.has_value(); });
     live(three, 10);
     EXPECT_TRUE(done);
   };
@@ -197,7 +199,7 @@ TEST(NodeMembers, ADrainedLeaderHandsOverAndTakesNoWrites) {
   NodeFixture three;
   three.join();
   three.lead();
-  ASSERT_TRUE(three.node->set_duty(Duty::drained));
+  ASSERT_TRUE(three.node->feature<Admin>().set_duty(Duty::drained));
   EXPECT_EQ(three.node->status().phase, Phase::draining);
   three.publish({.events = {{.id = "a"}}});
   EXPECT_EQ(three.outcomes.back(), "draining(0)");
@@ -207,11 +209,11 @@ TEST(NodeMembers, ADrainedLeaderHandsOverAndTakesNoWrites) {
     asked += std::holds_alternative<raft::TimeoutNow>(message.body) ? 1 : 0;
   }
   EXPECT_EQ(asked, 1U);
-  EXPECT_TRUE(three.node->set_duty(Duty::drained)) << "it is";
+  EXPECT_TRUE(three.node->feature<Admin>().set_duty(Duty::drained)) << "it is";
 
-  ASSERT_TRUE(three.node->set_duty(Duty::normal));
+  ASSERT_TRUE(three.node->feature<Admin>().set_duty(Duty::normal));
   EXPECT_EQ(three.node->status().phase, Phase::running);
-  EXPECT_TRUE(three.node->set_duty(Duty::normal)) << "it is";
+  EXPECT_TRUE(three.node->feature<Admin>().set_duty(Duty::normal)) << "it is";
 }
 
 /// How often others were asked to lead, within 30 ticks.
@@ -231,7 +233,7 @@ TEST(NodeMembers, ADrainedLeaderHandsOverAndTakesNoWrites) {
 TEST(NodeMembers, ADrainedNodeThatIsElectedAllTheSameHandsOverAgain) {
   NodeFixture three;
   three.join();
-  ASSERT_TRUE(three.node->set_duty(Duty::drained));
+  ASSERT_TRUE(three.node->feature<Admin>().set_duty(Duty::drained));
   three.lead();
   ASSERT_EQ(three.node->status().role, raft::Role::leader) << "somebody must";
   EXPECT_GT(hand_overs(three), 0U);
@@ -258,13 +260,13 @@ TEST(NodeMembers, TheOnlyVoterAndOneThatWaitsCannotBeDrained) {
   NodeFixture alone({"n1"});
   alone.join();
   alone.lead();
-  const auto refused = alone.node->set_duty(Duty::drained);
+  const auto refused = alone.node->feature<Admin>().set_duty(Duty::drained);
   ASSERT_FALSE(refused.has_value());
   EXPECT_THAT(refused.error().detail, HasSubstr("only voter"));
   NodeFixture empty;
   empty.make_empty("n1", 900);
   empty.node->start();
-  EXPECT_FALSE(empty.node->set_duty(Duty::drained));
+  EXPECT_FALSE(empty.node->feature<Admin>().set_duty(Duty::drained));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/backups/backups.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -72,7 +73,7 @@ TEST(OtherClusters, ALoneVoterRefusesWritesWhileOneOfItsPeersLeadsAnotherCluster
   EXPECT_THAT(alone.node->status().writes_refused,
               AllOf(HasSubstr("'n2' of cluster other"), HasSubstr("--ignore-cluster other,third")));
   EXPECT_TRUE(alone.node->hello().has_leader) << "the others must refuse as well";
-  EXPECT_TRUE(alone.node->backup_head().has_value());
+  EXPECT_TRUE(alone.node->feature<Backups>().head().has_value());
 
   alone.pass_ms(kSightingLastsMs - 500);
   restored.has_leader = false;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -62,8 +63,9 @@ class NodeDigest : public testing::Test {
   [[nodiscard]] MemberStatus member(std::size_t place) const { return three.node->status().members.at(place); }
   void change(MemberAction action, const std::string& node) {
     bool done = false;
-    three.node->change_members({.action = action, .node = node, .raft_address = {}, .http_address = {}}, 1'000,
-                               [&](auto result) { done = result.has_value(); });
+    three.node->feature<Admin>().change_members(
+        {.action = action, .node = node, .raft_address = {}, .http_address = {}}, 1'000,
+        [&](auto result) { done = result.has_value(); });
     live(10);
     EXPECT_TRUE(done) << node;
   }
@@ -265,7 +267,7 @@ class NodeVerify : public NodeDigest {
  protected:
   void ask(std::uint32_t timeout_ms = 500) {
     asked_at = three.node->status().commit_index;
-    three.node->verify(timeout_ms, [this](auto outcome) { result = std::move(outcome); });
+    three.node->feature<Admin>().verify(timeout_ms, [this](auto outcome) { result = std::move(outcome); });
   }
   void let_report_now(const std::string& peer, std::uint64_t digest) {
     three.reports[peer] = {.index = asked_at, .digest = digest};
@@ -364,13 +366,13 @@ TEST_F(NodeVerify, WhoHasDiedSinceItReportedDoesNotAgree) {
 TEST_F(NodeVerify, OnlyALeaderCanAndOnlyOneAtATime) {
   ask(60'000);
   std::optional<ChangeRefusalKind> second;
-  three.node->verify(100, [&](const auto& outcome) { second = outcome.error().kind; });
+  three.node->feature<Admin>().verify(100, [&](const auto& outcome) { second = outcome.error().kind; });
   EXPECT_EQ(second, ChangeRefusalKind::busy);
   three.obedient = {};
   live(100);
   ASSERT_TRUE(result.has_value()) << "leadership is lost";
   EXPECT_EQ(result->error().kind, ChangeRefusalKind::busy);
-  three.node->verify(100, [&](const auto& outcome) { second = outcome.error().kind; });
+  three.node->feature<Admin>().verify(100, [&](const auto& outcome) { second = outcome.error().kind; });
   EXPECT_EQ(second, ChangeRefusalKind::not_leader);
 }
 

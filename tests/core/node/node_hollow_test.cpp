@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/backups/backups.hpp"
 #include "tests/support/core/node_fixture.hpp"
 
 namespace weir::broker::test {
@@ -119,7 +120,7 @@ TEST_F(NodeHollow, WhatWasReadForAFollowerIsNotSentIfItIsHollow) {
 
 TEST_F(NodeHollow, ABackupEndsAtAHollowEntry) {
   std::optional<storage::Errc> error;
-  three.node->read_backup_entries(Index{2}, Index{16}, SIZE_MAX, [&error](const auto& read) {
+  three.node->feature<Backups>().read_entries(Index{2}, Index{16}, SIZE_MAX, [&error](const auto& read) {
     if (!read) { error = read.error().code; }
   });
   make_hollow(index_of("s0"));

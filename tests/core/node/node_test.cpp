@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -482,7 +483,7 @@ TEST(Node, AddsPromotesAndRemovesMembersOneAtATime) {
   three.lead();
   std::vector<std::string> outcomes;
   const auto ask = [&](MemberAction action, const std::string& name) {
-    three.node->change_members({.action = action, .node = name}, 1'000, [&](const auto& result) {
+    three.node->feature<Admin>().change_members({.action = action, .node = name}, 1'000, [&](const auto& result) {
       outcomes.push_back(result ? "done" : std::to_string(static_cast<int>(result.error().kind)));
     });
     three.settle();

@@ -43,10 +43,10 @@ class NotingTask : public Task {
 class Tasks : public testing::Test {
  protected:
   void add_one_of_each() {
-    list_.add(role_, {1}, DependsOn::role);
-    list_.add(state_, {1}, DependsOn::state);
-    list_.add(log_, {1}, DependsOn::log);
-    list_.add(free_, {1}, DependsOn::nothing);
+    rows_.add(role_, {1}, DependsOn::role);
+    rows_.add(state_, {1}, DependsOn::state);
+    rows_.add(log_, {1}, DependsOn::log);
+    rows_.add(free_, {1}, DependsOn::nothing);
   }
   [[nodiscard]] std::vector<std::function<void()>> callbacks() {
     return {role_.callback(), state_.callback(), log_.callback(), free_.callback()};
@@ -68,20 +68,29 @@ class Tasks : public testing::Test {
   NotingTask log_{"log", calls_};
   NotingTask free_{"free", calls_};
   TaskList list_{[this] { return stage_; }};
+  TaskList::Rows rows_ = list_.in(Section::storage);
 };
 
 TEST_F(Tasks, RowsAreTickedInTheirOrderWithTheirPeriods) {
-  list_.add(log_, {3}, DependsOn::log);
-  list_.add([this] { calls_.emplace_back("function"); }, {2}, DependsOn::log);
-  list_.add(state_, {0}, DependsOn::state);
+  rows_.add(log_, {3}, DependsOn::log);
+  rows_.add([this] { calls_.emplace_back("function"); }, {2}, DependsOn::log);
+  rows_.add(state_, {0}, DependsOn::state);
   EXPECT_EQ(tick(1), Calls{});
   EXPECT_EQ(tick(2), Calls{"function"});
   EXPECT_EQ(tick(3), Calls{"log"});
   EXPECT_EQ(tick(6), (Calls{"log", "function"}));
 }
 
+TEST_F(Tasks, SectionsRunInTheirOrderWhicheverGotItsRowsFirst) {
+  list_.in(Section::readers).add(role_, {1}, DependsOn::role);
+  list_.in(Section::clocks).add(state_, {1}, DependsOn::state);
+  list_.in(Section::readers).add(log_, {1}, DependsOn::log);
+  list_.in(Section::clocks).add(free_, {1}, DependsOn::nothing);
+  EXPECT_EQ(tick(), (Calls{"state", "free", "role", "log"}));
+}
+
 TEST_F(Tasks, TaskThatIsBehindIsTickedOnceWithEveryTickButNotDuringAnInstall) {
-  list_.add(state_, {100}, DependsOn::state);
+  rows_.add(state_, {100}, DependsOn::state);
   state_.fall_behind();
   EXPECT_EQ(tick(99), Calls{"state"});
   EXPECT_EQ(tick(100), Calls{"state"});
@@ -129,7 +138,7 @@ TEST_F(Tasks, InstallThatBeginsWithinATickHoldsBackTheRestOfIt) {
     list_.install();
     stage_ = TaskList::Stage::installing;
   };
-  list_.add(install, {1}, DependsOn::log);
+  rows_.add(install, {1}, DependsOn::log);
   add_one_of_each();
   EXPECT_EQ(tick(), (Calls{"role resets", "state resets", "log", "free"}));
 }
@@ -139,7 +148,7 @@ TEST_F(Tasks, FailureWithinATickStopsAllAndEndsIt) {
     stage_ = TaskList::Stage::failed;
     list_.stop("x");
   };
-  list_.add(fail, {1}, DependsOn::nothing);
+  rows_.add(fail, {1}, DependsOn::nothing);
   add_one_of_each();
   EXPECT_EQ(tick(), (Calls{"role stops: x", "state stops: x", "log stops: x", "free stops: x"}));
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/core/features/backups/backups.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -23,7 +24,7 @@ class BackupBesideErasure : public testing::Test {
     alone.node->purge({}, 60'000, [&purged](auto result) { purged = std::move(result).value(); });
     while (!purged) { pass_ms(100); }
     ASSERT_THAT(purged.value().erased, testing::ElementsAre("n1"));
-    hold = alone.node->hold_log();
+    hold = alone.node->feature<Backups>().hold_log();
     ASSERT_TRUE(reads_on());
     ASSERT_NE(number, 0U);
     alone.write(wire::TopicChange{.topic = "gone", .action = wire::TopicAction::remove, .settings = {}});
@@ -39,7 +40,7 @@ class BackupBesideErasure : public testing::Test {
   /// Reads one more byte of the snapshot. False: the backup is cut off.
   bool reads_on() {
     bool has_read = false;
-    alone.node->read_backup_snapshot(number, offset++, 1, [&](const auto& data) {
+    alone.node->feature<Backups>().read_snapshot(number, offset++, 1, [&](const auto& data) {
       has_read = data.has_value();
       if (has_read) { number = data->snapshot.number; }
     });
@@ -66,20 +67,20 @@ TEST_F(BackupBesideErasure, GoesOnWhileItMakesProgressAndTheNodeWarnsPastTheDead
   back_up_for(kWithinMs - 2'000);
   ASSERT_GE(alone.state().packs().erase_to(), removal) << "the leader has ordered the erasure";
   EXPECT_FALSE(warns());
-  EXPECT_NE(alone.node->hold_log(), nullptr);
+  EXPECT_NE(alone.node->feature<Backups>().hold_log(), nullptr);
 
   back_up_for(15'000);
   EXPECT_LE(alone.store().first_index(), *hold);
   EXPECT_TRUE(warns());
   EXPECT_EQ(std::ranges::count(alone.notices, kErasureLateForBackup), 1);
   EXPECT_GT(alone.node->counters().packs.unerased_ms, kWithinMs) << "the alert fires";
-  EXPECT_EQ(alone.node->hold_log(), nullptr) << "no second backup keeps it waiting";
+  EXPECT_EQ(alone.node->feature<Backups>().hold_log(), nullptr) << "no second backup keeps it waiting";
 
   hold.reset();
   pass_ms(10'000);
   EXPECT_TRUE(is_erased());
   EXPECT_FALSE(warns());
-  EXPECT_NE(alone.node->hold_log(), nullptr);
+  EXPECT_NE(alone.node->feature<Backups>().hold_log(), nullptr);
 }
 
 TEST_F(BackupBesideErasure, IsCutOffOnceItHasStalled) {

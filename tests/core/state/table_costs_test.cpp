@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
+#include "broker/core/features/kafka/kafka.hpp"
+#include "broker/core/features/standby/standby_feed.hpp"
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -92,8 +95,8 @@ std::vector<TableUse> uses_of_topics() {
                  const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); },
        .list =
            [](Node& node) {
-             node.read_for_standby(Pattern::parse("one").value(), std::nullopt,
-                                   [](const auto& page) { EXPECT_EQ(page.value().waiting.size(), 1U); });
+             node.feature<StandbyFeed>().read(Pattern::parse("one").value(), std::nullopt,
+                                              [](const auto& page) { EXPECT_EQ(page.value().waiting.size(), 1U); });
            },
        .prepare = [](PackedNode& on) { publish_one(on, in_envelope({.topic = "one"}, "+900000")); }},
       {.tables = {"retained_delays"},
@@ -134,8 +137,10 @@ std::vector<TableUse> uses_of_clients() {
            },
        .list =
            [](Node& node) {
-             node.groups({.count_max = kListedRows}, [](const auto& page) { EXPECT_EQ(page.size(), kListedRows); });
-             node.groups({.from = "missing", .last = "missing"}, [](const auto& page) { EXPECT_TRUE(page.empty()); });
+             node.feature<ConsumerGroups>().groups({.count_max = kListedRows},
+                                                   [](const auto& page) { EXPECT_EQ(page.size(), kListedRows); });
+             node.feature<ConsumerGroups>().groups({.from = "missing", .last = "missing"},
+                                                   [](const auto& page) { EXPECT_TRUE(page.empty()); });
            }},
       {.tables = {"tokens"},
        .add = [](PackedNode& on, const std::string& row) { accepted(on, new_reader(row)); },
@@ -175,13 +180,13 @@ std::vector<TableUse> uses_of_kafka() {
                  std::get<wire::KafkaChanged>(on.write(wire::KafkaChange{.action = wire::KafkaAction::new_producer}));
              accepted(on, record_batch("t", {.id = id.number}));
            },
-       .list = [](Node& node) { EXPECT_TRUE(node.kafka_group("r1000001", Lags::computed)); },
+       .list = [](Node& node) { EXPECT_TRUE(node.feature<Kafka>().group("r1000001", Lags::computed)); },
        .prepare = create_topic},
       {.tables = {"transactional_ids", "transaction_partitions", "staged_offsets", "staged_batches", "staged_ids"},
        .add = begin_transaction,
        .list =
            [](Node& node) {
-             EXPECT_EQ(node.transactions({.count_max = kListedRows}).transactions.size(), kListedRows);
+             EXPECT_EQ(node.feature<Kafka>().transactions({.count_max = kListedRows}).transactions.size(), kListedRows);
            },
        .prepare = create_topic},
   };
@@ -319,17 +324,18 @@ TEST(TableCosts, OfAListOfGroupsAreSpreadOverTurnsAndLeaveOutHiddenOnes) {
   }
   std::vector<GroupInfo> found;
   const auto keep = [&found](std::vector<GroupInfo> groups) { found = std::move(groups); };
-  on.node->groups({}, keep);
+  on.node->feature<ConsumerGroups>().groups({}, keep);
   EXPECT_TRUE(found.empty());
   on.settle();
   EXPECT_EQ(found.size(), 300U);
-  on.node->groups({.includes = [](std::string_view name) { return name == "g99"; }}, keep);
+  on.node->feature<ConsumerGroups>().groups({.includes = [](std::string_view name) { return name == "g99"; }}, keep);
   ASSERT_EQ(found.size(), 1U) << "in one turn";
   EXPECT_EQ(found.front().name, "g99");
   for (const char* name : {"k1", "k2"}) {
     accepted(on, wire::KafkaChange{.action = wire::KafkaAction::commit, .name = name, .offsets = {{"t"}}});
   }
-  const KafkaGroupPage page = on.node->kafka_groups({.includes = [](std::string_view name) { return name == "k2"; }});
+  const KafkaGroupPage page =
+      on.node->feature<Kafka>().groups({.includes = [](std::string_view name) { return name == "k2"; }});
   ASSERT_EQ(page.groups.size(), 1U);
   EXPECT_EQ(page.groups.front().name, "k2");
 }

@@ -7,7 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/delays/hold_reports.hpp"
+#include "broker/core/features/held_keys/held_keys.hpp"
+#include "broker/core/features/held_keys/hold_reports.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "tests/support/core/packed_node.hpp"
 #include "values/event_marks.hpp"
@@ -28,8 +29,9 @@ class HeldKeysOfANode : public testing::Test {
     return std::get<wire::Published>(on.write(to_write_request(builder.finish().value()).value())).results.at(0);
   }
   void hold(const std::string& key, const wire::EventResult& stored) {
-    on.node->hold({.topic = "online", .key = key, .position = stored.position, .due_ms = stored.time_ms + kTtlMs},
-                  [this, key](HoldLoss loss) { losses.emplace(key, loss); });
+    on.node->feature<HeldKeys>().hold(
+        {.topic = "online", .key = key, .position = stored.position, .due_ms = stored.time_ms + kTtlMs},
+        [this, key](HoldLoss loss) { losses.emplace(key, loss); });
   }
   Position hold(const std::string& key) {
     const wire::EventResult stored = store(timed(key));
@@ -48,7 +50,7 @@ TEST_F(HeldKeysOfANode, ExpireOneTtlAfterTheirReleaseAndStoreNothingBefore) {
   on.pass_ms(10 * kTtlMs);
   EXPECT_EQ(on.state().last_position(), position);
   EXPECT_EQ(on.node->counters().held_keys, 1U);
-  on.node->release(position);
+  on.node->feature<HeldKeys>().release(position);
   on.pass_ms(kTtlMs - 1'100);
   EXPECT_EQ(timed_keys(), 1U);
   on.pass_ms(2'200);
@@ -60,7 +62,7 @@ TEST_F(HeldKeysOfANode, ExpireOneTtlAfterTheirReleaseAndStoreNothingBefore) {
 TEST_F(HeldKeysOfANode, AReleaseBeforeTheEventIsDueAlsoLeavesAWholeTtl) {
   const Position position = hold("ann");
   on.pass_ms(kTtlMs - 500);
-  on.node->release(position);
+  on.node->feature<HeldKeys>().release(position);
   on.pass_ms(kTtlMs - 1'100);
   EXPECT_EQ(timed_keys(), 1U);
 }

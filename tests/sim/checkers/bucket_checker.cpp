@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "broker/core/features/backups/backups.hpp"
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "tests/sim/checkers/restored_copy.hpp"
 #include "tests/sim/sim_bucket.hpp"
@@ -164,7 +165,9 @@ void BucketChecker::after(SimNode& node) {
     check_table(node, state.packs());
   }
   if (digests_.empty() || digests_.rbegin()->first < state.applied_index()) {
-    if (const auto head = node.node().backup_head()) { digests_.emplace(head->index, head->digest); }
+    if (const auto head = node.node().feature<broker::Backups>().head()) {
+      digests_.emplace(head->index, head->digest);
+    }
   }
 }
 

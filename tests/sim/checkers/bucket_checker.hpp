@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/history/archive/archive_format.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "tests/sim/bucket_losses.hpp"
 #include "tests/sim/checkers/model.hpp"

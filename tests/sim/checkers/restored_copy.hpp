@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/core/history/archive/archive_format.hpp"
+#include "broker/core/features/archive/archive_format.hpp"
 #include "broker/core/history/checkpoints/log_contents.hpp"
 #include "tests/sim/checkers/model.hpp"
 #include "tests/sim/memory_bucket.hpp"

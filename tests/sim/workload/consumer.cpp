@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
 #include "tests/sim/workload/kafka_write.hpp"
@@ -62,12 +63,13 @@ void Consumer::attempt() {
   SimNode& node = *coordinator_;
   const std::uint64_t number = call_.begin(node, kCoordinateTimeoutMs);
   node.later(dice_.between(0, 500), [this, &node, number, call = draw_call()] {
-    node.node().coordinate(call, [this, number, action = call.action](const broker::ConsumerReply& reply) {
-      if (!call_.open(number)) { return world_.checkers->verdict.fail("consumer " + name_ + " is answered twice"); }
-      call_.end();
-      // In a later step, when the model has what this one has committed.
-      world_.timeline.after(0, [this, action, reply] { answered(action, reply); });
-    });
+    node.node().feature<broker::Kafka>().coordinate(
+        call, [this, number, action = call.action](const broker::ConsumerReply& reply) {
+          if (!call_.open(number)) { return world_.checkers->verdict.fail("consumer " + name_ + " is answered twice"); }
+          call_.end();
+          // In a later step, when the model has what this one has committed.
+          world_.timeline.after(0, [this, action, reply] { answered(action, reply); });
+        });
   });
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/kafka/kafka_info.hpp"
 #include "tests/sim/dice.hpp"
 #include "tests/sim/workload/call.hpp"
 #include "tests/sim/world.hpp"

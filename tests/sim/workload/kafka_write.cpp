@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/core/features/kafka/kafka.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
 
@@ -77,7 +78,7 @@ void produce_checked(World& world, const KafkaConnection& connection, wire::Publ
   SimNode& node = *connection.node;
   node.later(0, [&node, pipeline = connection.pipeline, timeout_ms, batch = std::move(batch),
                  check = with_prediction(world, std::move(text), std::move(done))] {
-    node.node().produce(pipeline, batch, timeout_ms, check);
+    node.node().feature<broker::Kafka>().produce(pipeline, batch, timeout_ms, check);
   });
 }
 

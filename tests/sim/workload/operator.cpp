@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
 
@@ -167,13 +168,14 @@ void Operator::submit(SimNode& node) {
       return "operator asks " + node.name() + " to " + kActions[static_cast<std::size_t>(wish_->change.action)] + " " +
              wish_->change.node;
     });
-    node.node().change_members(wish_->change, call_.timeout_ms(),
-                               [this, &node, number](const Answer& answer) { answered(node, number, answer); });
+    node.node().feature<broker::Admin>().change_members(
+        wish_->change, call_.timeout_ms(),
+        [this, &node, number](const Answer& answer) { answered(node, number, answer); });
   });
 }
 
 void Operator::transfer(SimNode& node) {
-  const auto asked = node.node().transfer_leadership(wish_->change.node);
+  const auto asked = node.node().feature<broker::Admin>().transfer_leadership(wish_->change.node);
   world_.history.note("transfer", node.place(), asked.has_value() ? 1 : 0);
   world_.history.coverage.transfers += asked.has_value() ? 1U : 0U;
   call_.end();

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
 #include "tests/sim/workload/ending_writer.hpp"
@@ -231,7 +232,7 @@ void Seeker::check_group_start(std::uint64_t time_ms, Position committed) {
 
 void Seeker::ask_lags(SimNode& node) {
   const auto failures = bucket_failures_of(node);
-  node.node().groups(
+  node.node().feature<broker::ConsumerGroups>().groups(
       {.count_max = 2}, [this, &node, failures, begun_at = applied_at(node)](std::vector<broker::GroupInfo> groups) {
         if (world_.with_damaged_pack == &node || !failures || bucket_failures_of(node) != failures) { return; }
         for (broker::GroupInfo& group : groups) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/core/node.hpp"
+#include "broker/core/state/query/group_info.hpp"
 #include "tests/sim/checkers/model.hpp"
 #include "tests/sim/dice.hpp"
 #include "tests/sim/world.hpp"

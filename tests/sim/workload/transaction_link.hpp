@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/core/kafka/observed_stamps.hpp"
+#include "broker/core/features/kafka/observed_stamps.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
 #include "tests/sim/workload/kafka_write.hpp"
 

@@ -105,7 +105,7 @@ void NodeFixture::make(storage::Identity identity, raft::Recovered recovered) {
         founded.emplace_back(std::move(cluster_id), std::move(entry));
         founding.push_back(std::move(done));
       },
-      std::move(events));
+      std::move(events), features);
 }
 
 void NodeFixture::join() {

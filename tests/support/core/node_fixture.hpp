@@ -70,6 +70,7 @@ class NodeFixture {
   std::vector<Disk::WriteDone> founding;
   /// Has the last word on how the next node is configured.
   std::function<void(NodeConfig&)> adapt = [](NodeConfig&) {};
+  FeatureList features = standard_features();  ///< of the next node
   /// NodeEvents::unsettled of the next node. If it is empty, the functions above end with take_turns().
   std::function<void()> unsettled;
   /// What these peers ask for in every reply; the others want each commit at once.

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/core/features/groups/consumer_groups.hpp"
 #include "tests/support/core/node_fixture.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -214,7 +215,7 @@ std::vector<std::string> PackedNode::read(const std::vector<std::string>& patter
 
 std::vector<GroupInfo> PackedNode::groups() {
   std::vector<GroupInfo> all;
-  node->groups({}, [&all](std::vector<GroupInfo> found) { all = std::move(found); });
+  node->feature<ConsumerGroups>().groups({}, [&all](std::vector<GroupInfo> found) { all = std::move(found); });
   settle();
   return all;
 }

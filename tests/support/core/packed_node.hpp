@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/core/node.hpp"
+#include "broker/core/state/query/group_info.hpp"
 #include "tests/sim/memory_bucket.hpp"
 #include "tests/sim/sim_log_store.hpp"
 #include "tests/support/core/fakes.hpp"

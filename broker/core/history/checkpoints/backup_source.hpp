@@ -26,7 +26,7 @@ class BackupSource {
                const Digest& digest, Disk& disk, Life& life)
       : self_(self), members_(members), state_(state), replica_(replica), digest_(digest), disk_(disk), life_(life) {}
 
-  // The same as in Node.
+  // The same as in Backups.
   [[nodiscard]] std::expected<wire::BackupHead, std::string> head() const;
   void read_snapshot(std::uint64_t number, std::uint64_t offset, std::size_t bytes_max, Disk::SnapshotDone done);
   void read_entries(raft::Index first, raft::Index last, std::size_t bytes_max, Disk::ReadDone done);

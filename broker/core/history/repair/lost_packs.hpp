@@ -22,7 +22,7 @@ class LostPacks : public Task {
   LostPacks(const LocalState& state, Replica& replica, LogTime& log_time, Disk& disk, const Clock& clock)
       : state_(state), replica_(replica), log_time_(log_time), disk_(disk), clock_(clock) {}
 
-  /// The same as Node::give_up_pack.
+  /// The same as Archive::give_up_pack.
   void give_up(std::uint64_t number, GiveUp how, GiveUpDone done);
   void tick() override;
   void reset() override { abandon("leadership was lost meanwhile; try again"); }

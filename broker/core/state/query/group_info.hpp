@@ -55,7 +55,7 @@ struct GroupInfo {
   std::uint64_t blocked = 0;  ///< events that are queued in a lane behind one of those
   std::vector<WaitingRange> oldest_waiting = {};
 
-  /// The retained events that match after `committed`, if they were counted (Node::groups). If one log entry holds
+  /// The retained events that match after `committed`, if they were counted (Listings::groups). If one entry holds
   /// several topics, some events before `committed` may be counted too.
   std::uint64_t lag = 0;
   /// Those of them that are not finished. Without the count: only those up to the frontier.

@@ -1,0 +1,40 @@
+#include "broker/core/features/admin/admin.hpp"
+
+#include <utility>
+
+#include "broker/core/features/admin/log_outlines.hpp"
+#include "broker/core/kernel.hpp"
+
+namespace weir::broker {
+
+Admin::Admin(const Kernel& kernel)
+    : node_(kernel), outlines_(std::make_unique<LogOutlines>(kernel.state, kernel.replica, kernel.disk)) {}
+
+Admin::~Admin() = default;
+
+void Admin::change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done) {
+  if (node_.changes.change(change, timeout_ms, std::move(done))) { node_.loop.settle(); }
+}
+
+std::expected<void, ChangeRefusal> Admin::transfer_leadership(const std::string& to) {
+  auto asked = node_.changes.transfer_leadership(to);
+  if (asked) { node_.loop.settle(); }
+  return asked;
+}
+
+void Admin::verify(std::uint32_t timeout_ms, VerifyDone done) {
+  node_.agreement.verify(timeout_ms, std::move(done));
+}
+
+std::expected<void, ChangeRefusal> Admin::set_duty(Duty duty) {
+  const bool was_drained = node_.changes.is_drained();
+  auto set = node_.changes.set_duty(duty);
+  if (!was_drained && node_.changes.hand_over()) { node_.loop.settle(); }
+  return set;
+}
+
+void Admin::log_outline(raft::Index from, std::uint32_t limit, LogOutlines::Done done) {
+  outlines_->read(from, limit, std::move(done));
+}
+
+}  // namespace weir::broker

@@ -1,0 +1,68 @@
+// What a node offers its features (docs/design.md#the-kernel-and-its-features). A feature reads the replicated state,
+// and changes it only through the log. Runs on the core strand. All of it outlives the features.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "broker/core/applying/agreement.hpp"
+#include "broker/core/history/checkpoints/backup_source.hpp"
+#include "broker/core/history/packing.hpp"
+#include "broker/core/members/member_changes.hpp"
+#include "broker/core/members/member_settings.hpp"
+#include "broker/core/reading/envelope_cache.hpp"
+#include "broker/core/reading/listings.hpp"
+#include "broker/core/reading/reads.hpp"
+#include "broker/core/tasks/task_list.hpp"
+#include "broker/core/writing/writes.hpp"
+
+namespace weir::broker {
+
+struct Kernel {
+  /// The node's event loop.
+  struct Loop {
+    /// Carries out what was just proposed or asked of Raft.
+    std::function<void()> settle;
+    /// The same in a later turn, so that the writes that arrive until then share an entry.
+    std::function<void()> settle_soon;
+  };
+
+  // --- the world
+  Disk& disk;
+  PeerNetwork& network;
+  const Clock& clock;
+
+  // --- this node and the other members
+  const Self& self;
+  Life& life;
+  const Members& members;
+  const Roster& roster;
+  const Levels& levels;
+  const MemberSettings& settings;
+  MemberChanges& changes;
+
+  // --- the log, and the state made from it
+  Replica& replica;
+  LogTime& log_time;
+  LocalState& state;
+  Agreement& agreement;
+
+  // --- history
+  Checkpoints& checkpoints;
+  LogTrimming& trimming;
+  Packing& packing;
+  BackupSource& backup;
+
+  // --- reading and writing
+  EnvelopeCache::Uses reading;
+  Reads& reads;
+  Listings& listings;
+  Writes& writes;
+  OwnWrite write;
+  Loop loop;
+
+  /// Log time.
+  [[nodiscard]] std::uint64_t now_ms() const { return log_time.now(state.time_ms(), clock); }
+};
+
+}  // namespace weir::broker
