@@ -1,12 +1,10 @@
 // A client's write on its way into the log. Runs on the core strand.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
-#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -48,43 +46,17 @@ struct HandOver {
   SharedPipeline pipeline = nullptr;  ///< if it must keep its place among the writes of its connection
 };
 
-/// The size of a claim in a DEDUP entry besides its text: its table and its offsets.
-inline constexpr std::size_t kClaimOverheadBytes = 48;
-
 /// The answer for a write that was handed to a leader whose own answer is missing.
 inline constexpr const char* kHandedOver =
     "the leader was lost after the write was handed over; it may or may not be stored";
 
-/// The size of a topic's change in a TOPIC entry besides its texts.
-inline constexpr std::size_t kTopicChangeBytes = 128;
-
-/// The size of each text in the settings for senders, besides the text itself.
-inline constexpr std::size_t kSenderTextBytes = 16;
-
-/// The size of a group's change in a GROUP entry besides its texts.
-inline constexpr std::size_t kGroupChangeBytes = 128;
-
-/// The size of a token's change in a TOKEN entry, with its digest, and of each grant, besides their texts.
-inline constexpr std::size_t kTokenChangeBytes = 128;
-inline constexpr std::size_t kGrantBytes = 32;
-
+/// Each kind describes itself in writing/commands.cpp.
 using WriteRequest = std::variant<wire::PublishView, wire::IdClaim, wire::TopicChange, wire::GroupChange,
                                   wire::TokenChange, wire::KafkaChange>;
 
 using OutcomeDone = std::move_only_function<void(wire::Outcome)>;
 /// Node::write, for the features that write by themselves.
 using OwnWrite = std::function<void(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done)>;
-
-/// The command of the entry that this request goes into. Only requests with the same command share an entry.
-[[nodiscard]] inline raft::Command command_of(const WriteRequest& request) {
-  if (const auto* events = std::get_if<wire::PublishView>(&request)) {
-    return events->is_batch() ? raft::Command::batch : raft::Command::publish;
-  }
-  if (std::holds_alternative<wire::IdClaim>(request)) { return raft::Command::dedup; }
-  if (std::holds_alternative<wire::TopicChange>(request)) { return raft::Command::topic; }
-  if (std::holds_alternative<wire::KafkaChange>(request)) { return raft::Command::kafka; }
-  return std::holds_alternative<wire::GroupChange>(request) ? raft::Command::group : raft::Command::token;
-}
 
 /// `request` is the result of a PublishBuilder, with one request. The error is the answer to anything else.
 [[nodiscard]] inline std::expected<WriteRequest, wire::Refused> to_write_request(raft::Bytes request) {
@@ -114,36 +86,6 @@ struct WriteJob {
   raft::NodeId peer = raft::kNobody;  ///< that forwarded it
   OutcomeDone done;
 
-  [[nodiscard]] std::size_t bytes() const {
-    if (const auto* events = std::get_if<wire::PublishView>(&request)) { return events->bytes().size(); }
-    if (const auto* change = std::get_if<wire::TopicChange>(&request)) {
-      std::size_t bytes = kTopicChangeBytes + change->topic.size() + std::span(change->removal.events).size_bytes();
-      for (const auto* texts : {&change->senders.id_from, &change->senders.keep}) {
-        if (!texts->has_value()) { continue; }
-        for (const std::string& text : **texts) { bytes += kSenderTextBytes + text.size(); }
-      }
-      if (!change->kafka_configs) { return bytes; }
-      for (const auto& [name, value] : *change->kafka_configs) {
-        bytes += (2 * kSenderTextBytes) + name.size() + value.size();
-      }
-      return bytes;
-    }
-    if (const auto* change = std::get_if<wire::GroupChange>(&request)) {
-      std::size_t bytes = kGroupChangeBytes + change->group.size() + change->reason.size() +
-                          (change->parts.size() * sizeof(wire::GroupPart));
-      if (change->dead_letters) { bytes += change->dead_letters->topic.size(); }
-      for (const auto& pattern : change->patterns) { bytes += kGroupChangeBytes + pattern.size(); }
-      return bytes;
-    }
-    if (const auto* change = std::get_if<wire::TokenChange>(&request)) {
-      std::size_t bytes = kTokenChangeBytes + change->name.size() + change->subject.size();
-      for (const auto& grant : change->grants) { bytes += kGrantBytes + grant.pattern.size(); }
-      return bytes;
-    }
-    if (const auto* change = std::get_if<wire::KafkaChange>(&request)) { return change->bytes(); }
-    const auto& claim = std::get<wire::IdClaim>(request);
-    return kClaimOverheadBytes + claim.topic.size() + claim.source.size() + claim.id.size() + claim.owner.size();
-  }
   /// An earlier try may have been stored.
   [[nodiscard]] bool is_tried_again() const { return again || open_hand_overs > 0; }
   /// FAULTS 65: a refusal means that the write will never be stored. While another node may still store it, only

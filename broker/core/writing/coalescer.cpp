@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/core/writing/commands.hpp"
 #include "raft/check.hpp"
 #include "wire/entry_checksum.hpp"
 #include "wire/publish_columns.hpp"
@@ -52,21 +53,13 @@ class TopicCount {
 /// With the names of headers for each event, as readers and packs get them.
 [[nodiscard]] std::size_t expanded_bytes(const WriteJob& job) {
   const auto* events = std::get_if<wire::PublishView>(&job.request);
-  return job.bytes() + (events == nullptr ? 0 : events->columns().header_name_bytes());
+  return size_of(job.request) + (events == nullptr ? 0 : events->columns().header_name_bytes());
 }
 
 [[nodiscard]] std::size_t bytes_of_jobs(const std::vector<WriteJob>& jobs) {
   std::size_t bytes = 0;
-  for (const WriteJob& job : jobs) { bytes += job.bytes(); }
+  for (const WriteJob& job : jobs) { bytes += size_of(job.request); }
   return bytes;
-}
-
-template <class Entry>
-[[nodiscard]] raft::Bytes encode_changes(const std::vector<WriteJob>& jobs, std::uint64_t time_ms) {
-  using Change = typename decltype(Entry::changes)::value_type;
-  Entry entry{.time_ms = time_ms, .changes = {}};
-  for (const WriteJob& job : jobs) { entry.changes.push_back(std::get<Change>(job.request)); }
-  return wire::encode(entry);
 }
 
 void answer_unknown(WriteJob& job, const std::string& why) {
@@ -79,7 +72,7 @@ Coalescer::Coalescer(Replica& replica, LogTime& log_time, Clock& clock, Hooks ho
     : replica_(replica), log_time_(log_time), clock_(clock), hooks_(std::move(hooks)) {}
 
 void Coalescer::submit(WriteJob job) {
-  waiting_bytes_ += job.bytes();
+  waiting_bytes_ += size_of(job.request);
   waiting_.push_back(std::move(job));
 }
 
@@ -138,24 +131,7 @@ raft::Proposal Coalescer::encode(const std::vector<WriteJob>& jobs) {
   const std::uint64_t time_ms = log_time_.next(clock_.wall_ms(), clock_.steady_us());
   raft::Proposal proposal;
   proposal.command = command_of(jobs.front().request);
-  if (std::holds_alternative<wire::PublishView>(jobs.front().request)) {
-    std::vector<wire::PublishView> requests;
-    requests.reserve(jobs.size());
-    for (const auto& job : jobs) { requests.push_back(std::get<wire::PublishView>(job.request)); }
-    proposal.data = wire::merge(requests, time_ms, numbers_of(jobs));
-  } else if (proposal.command == raft::Command::topic) {
-    proposal.data = encode_changes<wire::TopicEntry>(jobs, time_ms);
-  } else if (proposal.command == raft::Command::group) {
-    proposal.data = encode_changes<wire::GroupEntry>(jobs, time_ms);
-  } else if (proposal.command == raft::Command::token) {
-    proposal.data = encode_changes<wire::TokenEntry>(jobs, time_ms);
-  } else if (proposal.command == raft::Command::kafka) {
-    proposal.data = encode_changes<wire::KafkaEntry>(jobs, time_ms);
-  } else {
-    wire::DedupEntry entry{.time_ms = time_ms, .claims = {}, .numbers = numbers_of(jobs)};
-    for (const auto& job : jobs) { entry.claims.push_back(std::get<wire::IdClaim>(job.request)); }
-    proposal.data = wire::encode(entry);
-  }
+  proposal.data = encode_entry(jobs, time_ms, numbers_of(jobs));
   proposal.checksum = wire::entry_checksum(proposal.command, proposal.data.view());
   return proposal;
 }

@@ -2,10 +2,7 @@
 
 #include <utility>
 
-#include "wire/group_entry.hpp"
-#include "wire/kafka_entry.hpp"
-#include "wire/token_entry.hpp"
-#include "wire/topic_entry.hpp"
+#include "broker/core/writing/commands.hpp"
 
 namespace weir::broker {
 namespace {
@@ -14,29 +11,9 @@ namespace {
 /// silent for this time it has vanished, although its connection may seem to be up for seconds.
 constexpr std::uint64_t kLastWordsUs = 500'000;
 
-[[nodiscard]] raft::Bytes encode_request(const WriteJob& job) {
-  if (const auto* events = std::get_if<wire::PublishView>(&job.request)) { return events->bytes(); }
-  if (const auto* change = std::get_if<wire::TopicChange>(&job.request)) {
-    return wire::encode(wire::TopicEntry{.time_ms = 0, .changes = {*change}});
-  }
-  if (const auto* change = std::get_if<wire::GroupChange>(&job.request)) {
-    return wire::encode(wire::GroupEntry{.time_ms = 0, .changes = {*change}});
-  }
-  if (const auto* change = std::get_if<wire::TokenChange>(&job.request)) {
-    return wire::encode(wire::TokenEntry{.time_ms = 0, .changes = {*change}});
-  }
-  if (const auto* change = std::get_if<wire::KafkaChange>(&job.request)) {
-    return wire::encode(wire::KafkaEntry{.time_ms = 0, .changes = {*change}});
-  }
-  return wire::encode(wire::DedupEntry{.time_ms = 0, .claims = {std::get<wire::IdClaim>(job.request)}});
-}
-
-/// A pipeline retries by itself, in order. A Kafka commit that names a term is for that term's leader alone.
+/// A pipeline retries by itself, in order.
 [[nodiscard]] bool may_wait_for_leader(const WriteJob& job) {
-  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
-  const bool is_for_one_term =
-      kafka != nullptr && kafka->action == wire::KafkaAction::commit && kafka->term != raft::Term{};
-  return job.origin != Origin::pipeline && !is_for_one_term;
+  return job.origin != Origin::pipeline && only_term(job.request) == raft::Term{};
 }
 
 }  // namespace
@@ -112,7 +89,7 @@ void Forwarder::hand_over(std::uint64_t number, Job& job) {
                         .boot_nonce = boot_nonce_,
                         .command = command_of(job.write.request),
                         .timeout_ms = static_cast<std::uint32_t>(left_us / 1000),
-                        .request = encode_request(job.write),
+                        .request = encode_forwarded(job.write.request),
                         .again = job.write.is_tried_again()};
   if (network_.send(leader_, std::move(forward)) == Sent::queued) {
     job.handed_to = leader_;

@@ -8,8 +8,8 @@
 
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
-#include "broker/core/ports/write_job.hpp"
 #include "broker/core/state/query/state_view.hpp"
+#include "broker/core/writing/commands.hpp"
 
 namespace weir::broker {
 
@@ -22,7 +22,7 @@ class FullDiskGrowth {
   void observe(storage::DiskSpace space);
   [[nodiscard]] bool is_disk_full() const { return lowest_.has_value(); }
   /// `pending_bytes` are not in the log yet. Always true while there is room.
-  [[nodiscard]] bool admits(const WriteRequest& request, std::uint64_t pending_bytes) const;
+  [[nodiscard]] bool admits(DiskUse use, std::uint64_t pending_bytes) const;
 
  private:
   struct Sizes {

@@ -9,25 +9,12 @@
 #include "broker/core/state/query/topic_usage.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/transactions/staging.hpp"
+#include "broker/core/writing/commands.hpp"
 #include "values/event_marks.hpp"
 #include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
-
-/// Empty if the request cannot create a topic.
-[[nodiscard]] std::string_view topic_created_by(const WriteRequest& request, const Topics& topics) {
-  if (const auto* const change = std::get_if<wire::TopicChange>(&request)) {
-    const bool creates = change->action == wire::TopicAction::put || change->action == wire::TopicAction::create;
-    if (creates && !change->is_of_pattern()) { return change->topic; }
-  } else if (const auto* const kafka = std::get_if<wire::KafkaChange>(&request)) {
-    if (kafka->action == wire::KafkaAction::open_topic) { return values::whole_topic(kafka->name); }
-  } else if (const auto* const claim = std::get_if<wire::IdClaim>(&request)) {
-    const bool lasts = claim->action == wire::ClaimAction::claim && claim->lease_ms == 0;
-    if (lasts && topics.is_created_by_claim(claim->topic)) { return claim->topic; }
-  }
-  return {};
-}
 
 [[nodiscard]] wire::Refused over_quota(const QuotaBook::Account& account, const char* name, std::uint64_t limit) {
   const std::string tenant = account.second.empty() ? "" : " for '" + account.second + "'";

@@ -7,96 +7,16 @@
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
-#include "broker/core/state/tables/schedule/envelope.hpp"
-#include "broker/core/writing/request_level.hpp"
-#include "wire/entry_limits.hpp"
-#include "wire/publish_columns.hpp"
+#include "broker/core/writing/commands.hpp"
 
 namespace weir::broker {
 namespace {
 
 using wire::refusal;
 
-/// Null if the request is something else.
-[[nodiscard]] const wire::Want* want_in(const WriteRequest& request) {
-  const auto* change = std::get_if<wire::GroupChange>(&request);
-  return change != nullptr && change->action == wire::GroupAction::want ? &change->want : nullptr;
-}
-
-/// Whether the request takes room for good. That is true for events and for ids that are claimed.
-[[nodiscard]] bool brings_events(const WriteRequest& request) {
-  const auto* claim = std::get_if<wire::IdClaim>(&request);
-  return claim != nullptr ? claim->action == wire::ClaimAction::claim
-                          : std::holds_alternative<wire::PublishView>(request);
-}
-
-/// The most commits in a request (docs/design/groups.md#limits). Each may take apply a tenth of a millisecond.
-constexpr std::size_t kCommitsMax = 16;
-
-/// Clients of weir.bin.v1 build their requests themselves.
-[[nodiscard]] bool has_too_many_commits(const WriteRequest& request) {
-  const auto* events = std::get_if<wire::PublishView>(&request);
-  return events != nullptr && events->is_batch() && events->request(0).commits.size() > kCommitsMax;
-}
-
-/// Record batches have their own limit, and what delivers delayed events was accepted before.
-[[nodiscard]] bool has_too_long_header_names(const WriteRequest& request) {
-  const auto* events = std::get_if<wire::PublishView>(&request);
-  return events != nullptr && !events->has_producers() && !events->has_takes() &&
-         events->columns().header_name_bytes() > wire::kHeaderNameBytesMax;
-}
-
-using Forwarded = std::expected<WriteRequest, std::string>;
-
-/// The only request in a forwarded entry; `otherwise` is the error if there are more.
-template <class Entry, class Request>
-[[nodiscard]] Forwarded only_request(std::expected<Entry, wire::Error> entry, std::vector<Request> Entry::* requests,
-                                     const char* otherwise) {
-  if (!entry) { return std::unexpected(std::move(entry.error().text)); }
-  std::vector<Request>& all = (*entry).*requests;
-  if (all.size() != 1) { return std::unexpected(otherwise); }
-  return std::move(all.front());
-}
-
-/// What another node hands over. The error says why it is malformed.
-[[nodiscard]] Forwarded forwarded_request(const wire::Forward& forward) {
-  switch (forward.command) {
-    case raft::Command::publish:
-    case raft::Command::batch: {
-      auto events = wire::PublishView::verify(forward.request);
-      if (!events) { return std::unexpected(std::move(events.error().text)); }
-      if (events->request_count() != 1 || events->is_batch() != (forward.command == raft::Command::batch)) {
-        return std::unexpected("a forwarded write must be one request of its kind");
-      }
-      return *std::move(events);
-    }
-    case raft::Command::dedup:
-      return only_request(wire::decode_dedup(forward.request), &wire::DedupEntry::claims,
-                          "a forwarded claim must be one claim");
-    case raft::Command::topic:
-      return only_request(wire::decode_topic(forward.request), &wire::TopicEntry::changes,
-                          "a forwarded change must be of one topic");
-    case raft::Command::group:
-      return only_request(wire::decode_group(forward.request), &wire::GroupEntry::changes,
-                          "a forwarded change must be of one group");
-    case raft::Command::token:
-      return only_request(wire::decode_token(forward.request), &wire::TokenEntry::changes,
-                          "a forwarded change must be of one token");
-    case raft::Command::kafka:
-      return only_request(wire::decode_kafka(forward.request), &wire::KafkaEntry::changes,
-                          "a forwarded KAFKA entry must have one change");
-    default:
-      return std::unexpected("only the writes of clients are forwarded");
-  }
-}
-
-/// A Kafka commit that has waited through an election could replace a later one. Older nodes name no term.
 [[nodiscard]] std::optional<wire::Refused> refuse_late_commit(const WriteRequest& request, const Replica& replica) {
-  const auto* kafka = std::get_if<wire::KafkaChange>(&request);
-  if (kafka == nullptr || kafka->action != wire::KafkaAction::commit || kafka->term == raft::Term{} ||
-      !replica.has_begun() || kafka->term >= replica.raft().current_term()) {
-    return std::nullopt;
-  }
+  const raft::Term term = only_term(request);
+  if (term == raft::Term{} || !replica.has_begun() || term >= replica.raft().current_term()) { return std::nullopt; }
   return refusal(wire::RefusalKind::overloaded, "the leader has changed since the commit arrived; try again");
 }
 
@@ -159,7 +79,7 @@ void Writes::show_appended(const std::vector<WriteJob>& jobs, raft::Index index)
 
 bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, const HandOver& from) {
   if (from.trace != 0) { done = shown(from.trace, std::move(done)); }
-  const Repeatable twice = repeatable(request);
+  const Repeatable twice = repeatable(request, state_.topics());
   WriteJob job{.request = std::move(request),
                .repeatable = twice,
                .origin = from.origin,
@@ -169,16 +89,17 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
                .trace = from.trace,
                .peer = from.peer,
                .done = nullptr};
-  const std::size_t bytes = job.bytes();
+  const std::size_t bytes = size_of(job.request);
+  const bool takes_space = is_permanent(disk_use(job.request, state_.topics()));
   if (auto refused = refuse(job)) {
-    if (refused->kind == wire::RefusalKind::disk_full && brings_events(job.request)) {
+    if (refused->kind == wire::RefusalKind::disk_full && takes_space) {
       seen_.refused_bytes = seen_.refused_bytes == 0 ? bytes : std::min<std::uint64_t>(seen_.refused_bytes, bytes);
     }
     ++refused_;
     done(*std::move(refused));
     return false;
   }
-  if (brings_events(job.request)) { growth_.observe(storage::DiskSpace::enough); }
+  if (takes_space) { growth_.observe(storage::DiskSpace::enough); }
   if (!replica_.leads()) { replica_.note_client(); }
   pending_bytes_ += bytes;
   job.done = [this, token = scope().token(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
@@ -197,7 +118,7 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
 }
 
 std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
-  const std::size_t bytes = job.bytes();
+  const std::size_t bytes = size_of(job.request);
   if (life_.has_failed()) { return refusal(wire::RefusalKind::no_leader, "this node stopped: " + life_.why()); }
   // Withdrawing a want only frees room, and lets a node that drains finish sooner.
   if (const wire::Want* want = want_in(job.request); want != nullptr && want->events_max == 0) { return std::nullopt; }
@@ -213,33 +134,21 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
     return refusal(wire::RefusalKind::overloaded,
                    "the leader is new and does not know the feature level yet; nothing was stored, try again");
   }
-  if (has_too_many_commits(job.request)) {
-    return refusal(wire::RefusalKind::malformed,
-                   "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored");
-  }
-  if (has_too_long_header_names(job.request)) {
-    return refusal(wire::RefusalKind::too_large,
-                   "the names of stored headers, counted for each event, take more than " +
-                       std::to_string(wire::kHeaderNameBytesMax) +
-                       " bytes; nothing was stored: send fewer events in one request");
-  }
-  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
-  if (const char* rule = kafka == nullptr ? nullptr : kafka->broken_rule()) {
-    return refusal(wire::RefusalKind::malformed, rule);
-  }
+  if (auto refused = validate(job.request)) { return refused; }
   if (auto refused = refuse_if_unfit()) { return refused; }
-  if (auto refused = refuse_for_space(job)) { return refused; }
+  const DiskUse use = disk_use(job.request, state_.topics());
+  if (auto refused = refuse_for_space(use, bytes)) { return refused; }
   if (pending_bytes_ + bytes > self_.config().pending.bytes_max || pending() >= self_.config().pending.requests_max) {
     return refusal(wire::RefusalKind::overloaded,
                    std::to_string(pending()) + " requests with " + std::to_string(pending_bytes_) +
                        " bytes are already waiting for the log; nothing was stored, try again a little later");
   }
-  if (brings_events(job.request) && seen_.memory == MemoryLeft::none) {
+  if (is_permanent(use) && seen_.memory == MemoryLeft::none) {
     return refusal(wire::RefusalKind::overloaded,
                    "this node has reached its memory limit (limits.memory; /metrics says what takes it); nothing was "
                    "stored: ask another member, remove topics, or raise the limit");
   }
-  if (cluster_backlog_.refuses_events() && std::holds_alternative<wire::PublishView>(job.request)) {
+  if (cluster_backlog_.refuses_events() && use == DiskUse::events) {
     return refusal(wire::RefusalKind::overloaded,
                    cluster_backlog_.own().why_full() + "; nothing was stored, retry a little later");
   }
@@ -252,15 +161,15 @@ std::optional<wire::Refused> Writes::refuse_if_unfit() const {
   return refusal(wire::RefusalKind::unfit, std::move(why));
 }
 
-std::optional<wire::Refused> Writes::refuse_for_space(const WriteJob& job) const {
+std::optional<wire::Refused> Writes::refuse_for_space(DiskUse use, std::size_t bytes) const {
   // Settings, removals and commits of groups are small, and may be what frees space.
-  if (!brings_events(job.request)) {
-    if (!replica_.leads() || growth_.admits(job.request, pending_bytes_)) { return std::nullopt; }
+  if (!is_permanent(use)) {
+    if (!replica_.leads() || growth_.admits(use, pending_bytes_)) { return std::nullopt; }
     return refusal(wire::RefusalKind::disk_full,
                    "the disk is full, and other changes have used the room that is left for them; nothing was changed: "
                    "try again a little later, or remove topics");
   }
-  if (space_for(pending_bytes_ + job.bytes()) == storage::DiskSpace::nearly_full) {
+  if (space_for(pending_bytes_ + bytes) == storage::DiskSpace::nearly_full) {
     return refusal(wire::RefusalKind::disk_full,
                    "the disk of this node has no room for more events; nothing was stored: remove topics or let them "
                    "keep less, free space, or ask another member");
@@ -281,52 +190,13 @@ storage::DiskSpace Writes::space_for(std::uint64_t bytes) const {
   return disk_.space(bytes + beyond_file + forever + (forever / 2));
 }
 
-/// If a topic, a group or a token is changed again, that may undo what somebody else changed in between: a token that
-/// was removed would be back. If a group's claim is repeated, it holds twice as much. What names a lease has no such
-/// effect, nor has a want, which has a claim id. An id that was claimed and released in between would be claimed again,
-/// or released again; only a claim that nobody can release has no such effect. Kafka's clients retry by themselves.
-Repeatable Writes::repeatable(const WriteRequest& request) const {
-  if (std::holds_alternative<wire::TopicChange>(request) || std::holds_alternative<wire::TokenChange>(request) ||
-      std::holds_alternative<wire::KafkaChange>(request)) {
-    return Repeatable::no;
-  }
-  if (const auto* change = std::get_if<wire::GroupChange>(&request)) {
-    const bool names_lease = change->action == wire::GroupAction::commit ||
-                             change->action == wire::GroupAction::renew || change->action == wire::GroupAction::nack;
-    return names_lease || change->action == wire::GroupAction::want ? Repeatable::yes : Repeatable::no;
-  }
-  if (const auto* claim = std::get_if<wire::IdClaim>(&request)) {
-    return claim->level() == wire::Level::first ? Repeatable::yes : Repeatable::no;
-  }
-  const auto* events = std::get_if<wire::PublishView>(&request);
-  if (events != nullptr && (events->has_producers() || events->has_copies())) { return Repeatable::no; }
-  const bool again = events == nullptr || !events->request(0).request_id.empty() ||
-                     (events->every_event_has_id() && all_destinations(*events, [this](std::string_view topic) {
-                        return state_.topics().remembers_ids(topic);
-                      }));
-  return again ? Repeatable::yes : Repeatable::no;
-}
-
 /// Only the leader can tell, and only once it has applied the entries of earlier leaders.
 std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) const {
   if (self_.config().topics_auto_create) { return std::nullopt; }
-  const auto* kafka = std::get_if<wire::KafkaChange>(&job.request);
-  if (kafka != nullptr && kafka->action == wire::KafkaAction::open_topic) {
-    return refusal(wire::RefusalKind::no_topic, "topics are not created by publishing here");
-  }
-  const auto* events = std::get_if<wire::PublishView>(&job.request);
-  const auto* claim = std::get_if<wire::IdClaim>(&job.request);
-  const bool claim_creates = claim != nullptr && claim->action == wire::ClaimAction::claim && claim->lease_ms == 0 &&
-                             state_.topics().is_created_by_claim(claim->topic);
-  // Whoever may store copies may also create their topics.
-  if (events == nullptr ? !claim_creates : events->has_copies()) { return std::nullopt; }
-  std::string_view last;
-  const auto is_known = [this, &last](std::string_view topic) {
-    last = topic;
-    return is_internal(topic) || state_.topics().find_live(topic);
-  };
-  if (claim_creates ? is_known(claim->topic) : all_destinations(*events, is_known)) { return std::nullopt; }
-  const std::string name(last);
+  const auto missing = missing_topic(job.request, state_.topics());
+  if (!missing) { return std::nullopt; }
+  if (missing->empty()) { return refusal(wire::RefusalKind::no_topic, "topics are not created by publishing here"); }
+  const std::string name(*missing);
   if (!replica_.is_in_own_term(state_.applied_index())) {
     return refusal(wire::RefusalKind::overloaded, "the leader is new and does not know yet whether topic '" + name +
                                                       "' exists; nothing was stored, try again");
@@ -363,12 +233,10 @@ void Writes::submit(WriteJob job) {
   }
 }
 
-/// Kafka's clients retry by themselves, and in order.
 void Writes::answer(WriteJob& job, wire::Outcome& outcome) {
   const auto* const refused = std::get_if<wire::Refused>(&outcome);
-  const auto* const events = std::get_if<wire::PublishView>(&job.request);
   if (refused != nullptr && refused->kind == wire::RefusalKind::transaction_busy &&
-      (events != nullptr ? !events->has_producers() : std::holds_alternative<wire::IdClaim>(job.request))) {
+      waits_for_transactions(job.request)) {
     behind_commits_.push_back(std::move(job));
   } else {
     own_repeats_.answer(job, outcome);
@@ -450,7 +318,7 @@ bool Writes::receive(raft::NodeId peer, const wire::Forward& forward) {
                 .log_number = wire::request_number(forward.boot_nonce, forward.number),
                 .again = forward.again,
                 .peer = peer};
-  auto request = forwarded_request(forward);
+  auto request = decode_forwarded(forward);
   if (!request) {
     answer(refusal(wire::RefusalKind::malformed, std::move(request.error())));
     return false;

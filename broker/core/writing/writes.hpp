@@ -110,12 +110,11 @@ class Writes : public Task {
   /// Why the write is not accepted; nullopt if it is.
   [[nodiscard]] std::optional<wire::Refused> refuse(const WriteJob& job) const;
   [[nodiscard]] std::optional<wire::Refused> refuse_if_unfit() const;
-  [[nodiscard]] std::optional<wire::Refused> refuse_for_space(const WriteJob& job) const;
+  [[nodiscard]] std::optional<wire::Refused> refuse_for_space(DiskUse use, std::size_t bytes) const;
   /// Whether `bytes` of events fit, with what it takes to free them again.
   [[nodiscard]] storage::DiskSpace space_for(std::uint64_t bytes) const;
   /// Leader: refuses events for an unknown topic, if publishing does not create topics.
   [[nodiscard]] std::optional<wire::Refused> refuse_unknown_topic(const WriteJob& job) const;
-  [[nodiscard]] Repeatable repeatable(const WriteRequest& request) const;
   /// Calls `done`, and shows the outcome to the observer first.
   [[nodiscard]] Done shown(TraceId trace, Done done) const;
   void show_appended(const std::vector<WriteJob>& jobs, raft::Index index) const;

@@ -42,22 +42,25 @@ std::size_t quota_bytes(const WriteRequest& request) {
 
 /// Which table is full if the cluster has no capacity for this write. The Kafka port reports its groups and
 /// transactions.
-std::optional<Limit> table_of(const WriteRequest& request) {
-  if (const auto* const events = std::get_if<wire::PublishView>(&request)) {
-    return !events->topics().empty() && events->topics().front() == kStagingTopic ? Limit::kafka_transactions
-                                                                                  : Limit::ids;
+struct TableOf {
+  using Table = std::optional<Limit>;
+  Table operator()(const wire::PublishView& events) const {
+    return !events.topics().empty() && events.topics().front() == kStagingTopic ? Limit::kafka_transactions
+                                                                                : Limit::ids;
   }
-  if (std::holds_alternative<wire::IdClaim>(request)) { return Limit::ids; }
-  if (const auto* const change = std::get_if<wire::TopicChange>(&request)) {
-    return change->action == wire::TopicAction::remove_events ? Limit::removed_events : Limit::topic_settings;
+  Table operator()(const wire::IdClaim& /*claim*/) const { return Limit::ids; }
+  Table operator()(const wire::TopicChange& change) const {
+    return change.action == wire::TopicAction::remove_events ? Limit::removed_events : Limit::topic_settings;
   }
-  if (std::holds_alternative<wire::GroupChange>(request)) { return Limit::groups; }
-  if (std::holds_alternative<wire::TokenChange>(request)) { return Limit::tokens; }
-  const wire::KafkaAction action = std::get<wire::KafkaChange>(request).action;
-  const bool is_of_topic = action == wire::KafkaAction::configure || action == wire::KafkaAction::truncate ||
-                           action == wire::KafkaAction::open_topic;
-  return is_of_topic ? std::optional(Limit::topic_settings) : std::nullopt;
-}
+  Table operator()(const wire::GroupChange& /*change*/) const { return Limit::groups; }
+  Table operator()(const wire::TokenChange& /*change*/) const { return Limit::tokens; }
+  Table operator()(const wire::KafkaChange& change) const {
+    const bool is_of_topic = change.action == wire::KafkaAction::configure ||
+                             change.action == wire::KafkaAction::truncate ||
+                             change.action == wire::KafkaAction::open_topic;
+    return is_of_topic ? std::optional(Limit::topic_settings) : std::nullopt;
+  }
+};
 
 }  // namespace
 
@@ -240,7 +243,8 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
     fail(std::move(admitted.error()), std::move(done));
     return;
   }
-  auto counted = holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, table_of(request), std::move(done));
+  auto counted =
+      holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, std::visit(TableOf{}, request), std::move(done));
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events != nullptr && events->has_producers()) {
     if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }

@@ -4,8 +4,8 @@
 #include <map>
 #include <memory>
 
+#include "broker/core/writing/commands.hpp"
 #include "broker/core/writing/pipelines.hpp"
-#include "broker/core/writing/request_level.hpp"
 #include "broker/core/writing/unconfirmed_batches.hpp"
 #include "tests/support/core/fakes.hpp"
 #include "tests/support/core/kafka_samples.hpp"

@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/writing/commands.hpp"
 #include "values/event_marks.hpp"
 #include "wire/entry_checksum.hpp"
 
