@@ -42,8 +42,8 @@ struct TopicSetting {
   std::string_view name;  ///< `retention.age` is nested in JSON
   Type type;
   std::uint16_t level;  ///< the wire::Level that a change of it needs
-  Scope scope;
-  OnPut on_put;
+  Scope scope = inherited;
+  OnPut on_put = stays;
   std::uint8_t slot = 0;  ///< its place in wire::TopicSettings::all(); of a flag, its wire::SenderFlag
   std::string_view on = {};
   std::string_view off = {};
@@ -63,24 +63,50 @@ inline constexpr auto kTopicSettings = [] {
   using enum TopicSetting::Scope;
   using enum TopicSetting::OnPut;
   return std::to_array<TopicSetting>({
-      {"retention.age", age, 1, inherited, resets, 0, {}, {}, {.entry = 2, .state = 19}},
-      {"retention.bytes", size, 1, inherited, resets, 1, {}, {}, {.entry = 3, .state = 20}},
-      {"retention.count", count, 1, inherited, resets, 2, {}, {}, {.entry = 4, .state = 21}},
-      {"dedup", window, 1, inherited, resets, 3, {}, {}, {.entry = 5, .state = 22}},
-      {"compact", boolean, 5, inherited, resets, 4, {}, {}, {.entry = 11, .answer = 10, .state = 23}},
-      {"expire", age, 6, inherited, stays, 6, {}, {}, {.entry = 17, .answer = 13, .state = 25}},
-      {"copied_ids", choice, 6, inherited, stays, 5, "keep", "ignore", {.entry = 15, .answer = 12, .state = 24}},
-      {"lines", lines, 4, inherited, resets, 0, "data", "events"},
-      {"id_from", places, 4, inherited, resets},
-      {"keep", headers, 4, inherited, resets},
-      {"id_reuse", flag, 5, inherited, resets, 1, "duplicate", "refuse"},
-      {"status", flag, 5, inherited, resets, 2, "200", "exact"},
-      {"body", flag, 5, inherited, resets, 4, "verbatim", "guess"},
-      {"query", flag, 5, inherited, resets, 8, "ignore", "check"},
-      {"id_join", flag, 7, inherited, resets, 16, "escaped", "plain"},
-      {"partitions", partitions, 5, topic, stays},
-      {"kafka_configs", configs, 6, topic, stays},
-      {"quota", quota, 6, pattern, stays},
+      {.name = "retention.age",
+       .type = age,
+       .level = 1,
+       .on_put = resets,
+       .slot = 0,
+       .fields = {.entry = 2, .state = 19}},
+      {.name = "retention.bytes",
+       .type = size,
+       .level = 1,
+       .on_put = resets,
+       .slot = 1,
+       .fields = {.entry = 3, .state = 20}},
+      {.name = "retention.count",
+       .type = count,
+       .level = 1,
+       .on_put = resets,
+       .slot = 2,
+       .fields = {.entry = 4, .state = 21}},
+      {.name = "dedup", .type = window, .level = 1, .on_put = resets, .slot = 3, .fields = {.entry = 5, .state = 22}},
+      {.name = "compact",
+       .type = boolean,
+       .level = 5,
+       .on_put = resets,
+       .slot = 4,
+       .fields = {.entry = 11, .answer = 10, .state = 23}},
+      {.name = "expire", .type = age, .level = 6, .slot = 6, .fields = {.entry = 17, .answer = 13, .state = 25}},
+      {.name = "copied_ids",
+       .type = choice,
+       .level = 6,
+       .slot = 5,
+       .on = "keep",
+       .off = "ignore",
+       .fields = {.entry = 15, .answer = 12, .state = 24}},
+      {.name = "lines", .type = lines, .level = 4, .on_put = resets, .on = "data", .off = "events"},
+      {.name = "id_from", .type = places, .level = 4, .on_put = resets},
+      {.name = "keep", .type = headers, .level = 4, .on_put = resets},
+      {.name = "id_reuse", .type = flag, .level = 5, .on_put = resets, .slot = 1, .on = "duplicate", .off = "refuse"},
+      {.name = "status", .type = flag, .level = 5, .on_put = resets, .slot = 2, .on = "200", .off = "exact"},
+      {.name = "body", .type = flag, .level = 5, .on_put = resets, .slot = 4, .on = "verbatim", .off = "guess"},
+      {.name = "query", .type = flag, .level = 5, .on_put = resets, .slot = 8, .on = "ignore", .off = "check"},
+      {.name = "id_join", .type = flag, .level = 7, .on_put = resets, .slot = 16, .on = "escaped", .off = "plain"},
+      {.name = "partitions", .type = partitions, .level = 5, .scope = topic},
+      {.name = "kafka_configs", .type = configs, .level = 6, .scope = topic},
+      {.name = "quota", .type = quota, .level = 6, .scope = pattern},
   });
 }();
 
