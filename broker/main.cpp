@@ -25,7 +25,7 @@ using weir::cli::LocalBroker;
 
 LocalBroker::Certificate examine(weir::broker::ReloadedCredential& credential, const std::string& file) {
   const auto read = credential.read();
-  return {.file = file, .end_s = credential.end_s(), .fault = read ? credential.complaint() : read.error()};
+  return {.file = file, .end_s = credential.end_s(), .fault = read ? credential.complaint() : read.error().text};
 }
 
 LocalBroker::Certificate examine_for_clients(const weir::broker::Config& config) {
@@ -43,7 +43,7 @@ LocalBroker::Certificate examine_for_clients(const weir::broker::Config& config)
 std::expected<std::string, std::string> try_bucket(const weir::broker::Config& config) {
   using weir::broker::BucketAccess;
   const auto bucket = weir::broker::open_bucket(config.bucket);
-  if (!bucket) { return std::unexpected(bucket.error()); }
+  if (!bucket) { return std::unexpected(bucket.error().text); }
   const BucketAccess access =
       config.node.packs.bucket.is_read_only ? BucketAccess::read_only : BucketAccess::read_write;
   const auto probed = weir::broker::probe_bucket(**bucket, access);
@@ -63,7 +63,7 @@ std::expected<LocalBroker, std::string> local_broker(const std::string& config_f
   std::map<std::string, std::string, std::less<>> flags;
   if (!config_file.empty()) { flags.emplace("config", config_file); }
   const auto loaded = weir::broker::load_config(weir::broker::sources_of(std::move(flags)));
-  if (!loaded) { return std::unexpected(loaded.error()); }
+  if (!loaded) { return std::unexpected(loaded.error().text); }
   const weir::broker::Config& config = loaded->config;
   LocalBroker broker{.data = config.data,
                      .http = config.http.text(),

@@ -24,12 +24,17 @@ enum class Errc : std::uint8_t {
 enum class Outage : std::uint8_t {
   unexplained = 1,
   no_bucket = 2,  ///< the bucket does not exist, so neither do the objects that were seen in it
+  denied = 3,     ///< the access key lacks the right
 };
 
 struct Error {
   Errc code;
   std::string text;  ///< names the file and the way out
   Outage outage = Outage::unexplained;
+  std::string path = {};  ///< of the file in which it was found; empty = none
+  /// Of `damaged`: the bytes exist, but the disk does not return them. Unlike wrong bytes, that may pass, so no data is
+  /// set aside until the read has been repeated (quarantine.hpp).
+  bool is_failed_read = false;
 };
 
 }  // namespace weir::storage

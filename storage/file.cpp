@@ -42,7 +42,7 @@ std::unexpected<Error> failure_errno(const std::string& path, const char* action
 }
 
 std::unexpected<Error> failure_code(const std::string& path, const char* action, std::error_code code) {
-  return std::unexpected(Error{errc_of(code.value()), path + ": cannot " + action + ": " + code.message()});
+  return in_file(path, {errc_of(code.value()), path + ": cannot " + action + ": " + code.message()});
 }
 
 std::expected<void, Error> flush_result(const std::string& path, int code) {
@@ -68,6 +68,7 @@ std::optional<FileSystemSize> file_system_size(const std::string& path) {
 std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out) {
   if (!error.text.starts_with(path)) { error.text = path + ": " + error.text; }
   if (error.code == Errc::damaged) { error.text += way_out; }
+  if (error.path.empty()) { error.path = path; }
   return std::unexpected(std::move(error));
 }
 
@@ -105,10 +106,11 @@ std::expected<void, Error> read_at(int descriptor, const std::string& path, std:
     if (count < 0 && errno == EINTR) { continue; }
     // Some file systems report a wrong checksum of their own with other codes.
     if (count < 0 && (errno == EIO || errno == EUCLEAN || errno == EBADMSG)) {
-      return std::unexpected(Error{Errc::damaged, path + ": " + kUnreadableText});
+      return std::unexpected(
+          Error{.code = Errc::damaged, .text = path + ": " + kUnreadableText, .path = path, .is_failed_read = true});
     }
     if (count < 0) { return failure_errno(path, "read"); }
-    if (count == 0) { return std::unexpected(Error{Errc::damaged, path + ": is cut off"}); }
+    if (count == 0) { return in_file(path, {Errc::damaged, path + ": is cut off"}); }
     out = out.subspan(static_cast<std::size_t>(count));
     offset += static_cast<std::uint64_t>(count);
   }

@@ -49,14 +49,9 @@ class File {
   int descriptor_;
 };
 
-/// Reported as `damaged` for bytes that exist but that the disk does not return. Unlike wrong bytes, that may pass: no
-/// data is set aside for it until the read has been repeated (quarantine.hpp).
+/// The text of an Error::is_failed_read.
 inline constexpr const char* kUnreadableText =
     "a part of it cannot be read; is the disk failing? look at the kernel's log";
-/// Goes by the text, which is all that DAMAGED keeps of an error.
-[[nodiscard]] inline bool is_failed_read(std::string_view why) {
-  return why.contains(kUnreadableText);
-}
 
 /// The alignment of offsets, sizes and memory for reads and writes past the page cache. If a file system needs more, it
 /// answers EINVAL, and go_through(page_cache) still works.
@@ -88,7 +83,7 @@ struct FileSystemSize {
 /// Empty if it is unknown: the call has failed, or the file system names no size, as ramfs does.
 [[nodiscard]] std::optional<FileSystemSize> file_system_size(const std::string& path);
 
-/// Adds the file's name to the error's text. For damage it also adds the way out, if one is given.
+/// Adds the file to the error and its text. For damage it also adds the way out, if one is given.
 [[nodiscard]] std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out = {});
 
 /// Turns errno into an error about `path`.

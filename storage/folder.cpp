@@ -109,7 +109,16 @@ std::expected<void, Error> put_in_place(const std::string& folder, const std::st
   return sync_folder(folder);
 }
 
-/// The two names, one per line, followed by the reason.
+/// Begins the third line of DAMAGED.
+constexpr std::string_view kBlamedFileKey = "file=";
+
+/// Releases up to 0.4.0 wrote no such line, and named the file only within the text.
+std::string file_in_older_text(const std::string& why, const std::string& kept) {
+  const std::size_t slash = why.find("/" + kept + "/");
+  return slash == std::string::npos ? "" : why.substr(slash + 1, why.find_first_of(": \n", slash) - slash - 1);
+}
+
+/// The two names and the file, one per line, followed by the text.
 std::optional<Damage> parse_damage(std::string_view text) {
   const auto take_line = [&text] {
     const std::size_t end = text.find('\n');
@@ -117,7 +126,11 @@ std::optional<Damage> parse_damage(std::string_view text) {
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     return std::string(line);
   };
-  Damage damage{.condemned = take_line(), .kept = take_line(), .why = std::string(text)};
+  Damage damage{.condemned = take_line(), .kept = take_line(), .file = {}, .why = {}};
+  const bool has_file = text.starts_with(kBlamedFileKey);
+  damage.file = generation_file(has_file ? take_line().substr(kBlamedFileKey.size())
+                                         : file_in_older_text(std::string(text), damage.kept));
+  damage.why = text;
   if (!is_generation(damage.condemned) || !is_generation(damage.kept)) { return std::nullopt; }
   while (damage.why.ends_with('\n')) { damage.why.pop_back(); }
   return damage;
@@ -344,11 +357,17 @@ std::expected<void, Error> DataFolder::find_damage() {
   return {};
 }
 
-std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why, OldData old) {
+std::string generation_file(const std::string& path) {
+  const fs::path file(path);
+  const fs::path generation = file.parent_path().filename();
+  return is_generation(generation.string()) ? (generation / file.filename()).string() : "";
+}
+
+std::expected<void, Error> condemn_folder(const std::string& path, const Error& cause, OldData old) {
   auto folder = DataFolder::open(path);
   if (!folder) { return std::unexpected(std::move(folder.error())); }
-  if (!folder->generation()) { return in_file(path, {Errc::damaged, why}); }
-  return folder->condemn(why, old);
+  if (!folder->generation()) { return in_file(path, cause); }
+  return folder->condemn(cause, old);
 }
 
 bool Damage::keeps_data() const {
@@ -360,19 +379,23 @@ bool Damage::is_taken_back() const {
 }
 
 bool Damage::is_refutable() const {
-  return keeps_data() && kept == condemned && why.contains("/" + kept + "/");
+  return keeps_data() && kept == condemned && file.starts_with(kept + "/");
 }
 
 bool DataFolder::is_condemned() const {
   return damage_ && generation_ && path_ + "/" + damage_->condemned == *generation_;
 }
 
-std::expected<void, Error> DataFolder::condemn(const std::string& why, OldData old) {
+std::expected<void, Error> DataFolder::condemn(const Error& cause, OldData old) {
   const std::string name = generation_->substr(path_.size() + 1);
-  Damage damage{.condemned = name, .kept = old == OldData::kept ? name : std::string(kNoGeneration), .why = why};
+  Damage damage{.condemned = name,
+                .kept = old == OldData::kept ? name : std::string(kNoGeneration),
+                .file = generation_file(cause.path),
+                .why = cause.text};
   if (damage_ && damage_->keeps_data()) {
-    if (is_failed_read(why)) {
-      return std::unexpected(Error{Errc::io, why + " (" + damage_->kept + " is set aside already, so this stays)"});
+    if (cause.is_failed_read) {
+      return std::unexpected(
+          Error{Errc::io, cause.text + " (" + damage_->kept + " is set aside already, so this stays)"});
     }
     damage.kept = damage_->kept;
   }
@@ -386,7 +409,8 @@ std::expected<void, Error> DataFolder::condemn(const std::string& why, OldData o
 }
 
 std::expected<void, Error> DataFolder::write_damage(Damage damage) {
-  const std::string text = damage.condemned + "\n" + damage.kept + "\n" + damage.why + "\n";
+  const std::string text = damage.condemned + "\n" + damage.kept + "\n" + std::string(kBlamedFileKey) + damage.file +
+                           "\n" + damage.why + "\n";
   if (auto written = put_in_place(path_, path_ + kDamagedName, text); !written) { return written; }
   damage_ = std::move(damage);
   return {};
@@ -413,7 +437,7 @@ std::expected<void, Error> DataFolder::take_back() {
   WEIR_CHECK(damage_ && damage_->is_refutable());
   if (auto switched = switch_to(damage_->kept); !switched) { return switched; }
   const std::string none(kNoGeneration);
-  return write_damage({.condemned = none, .kept = none, .why = damage_->why});
+  return write_damage({.condemned = none, .kept = none, .file = damage_->file, .why = damage_->why});
 }
 
 std::expected<void, Error> DataFolder::switch_to(const std::string& name) {

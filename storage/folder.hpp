@@ -28,10 +28,14 @@ namespace weir::storage {
 /// Where a backup is restored before it becomes the folder's first generation (DataFolder::adopt).
 inline constexpr const char* kRestoringName = "/restoring";
 
+/// "gen-000001/NAME" for the path of a file in a generation. Empty for any other path.
+[[nodiscard]] std::string generation_file(const std::string& path);
+
 /// The content of DAMAGED (docs/design/log.md#damage).
 struct Damage {
   std::string condemned;  ///< name of the generation that must not be used
   std::string kept;       ///< the first generation condemned since the node was last whole; it is not removed
+  std::string file;       ///< generation_file() in which the damage was found; empty = none
   std::string why;
 
   /// False: `kept` names a generation that cannot exist.
@@ -50,7 +54,7 @@ enum class OldData : std::uint8_t {
 };
 
 /// Condemns the folder's current generation (DataFolder::condemn). For callers that have no store open.
-[[nodiscard]] std::expected<void, Error> condemn_folder(const std::string& path, const std::string& why,
+[[nodiscard]] std::expected<void, Error> condemn_folder(const std::string& path, const Error& cause,
                                                         OldData old = OldData::kept);
 
 class DataFolder {
@@ -89,7 +93,7 @@ class DataFolder {
   /// Marks the current generation as unusable; durable on return. Also removes its seals, so that everything is
   /// verified before it is used again. Requires a current generation. A failed read sets no second generation aside
   /// (`io`): that one would be deleted, and may be whole.
-  [[nodiscard]] std::expected<void, Error> condemn(const std::string& why, OldData old);
+  [[nodiscard]] std::expected<void, Error> condemn(const Error& cause, OldData old);
   /// Removes the files of the current generation if it is condemned and not kept.
   [[nodiscard]] std::expected<void, Error> empty_condemned();
   [[nodiscard]] const std::optional<Damage>& damage() const { return damage_; }

@@ -85,13 +85,13 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open(const Opt
   }
   auto store = open_folder(options);
   if (store || store.error().code != Errc::damaged || !options.rejoin) { return store; }
-  const auto passed = has_passed(options.folder, store.error().text, options.reread_pause);
+  const auto passed = has_passed(options.folder, store.error(), options.reread_pause);
   if (!passed) { return std::unexpected(passed.error()); }
   if (*passed) {
     store = open_folder(options);
-    if (store || store.error().code != Errc::damaged || is_failed_read(store.error().text)) { return store; }
+    if (store || store.error().code != Errc::damaged || store.error().is_failed_read) { return store; }
   }
-  if (auto condemned = condemn_folder(options.folder, store.error().text); !condemned) {
+  if (auto condemned = condemn_folder(options.folder, store.error()); !condemned) {
     return std::unexpected(std::move(condemned.error()));
   }
   return open_folder(options);

@@ -3,9 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <filesystem>
 #include <span>
-#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -33,32 +31,22 @@ std::expected<void, Error> read_from_disk(const std::string& path) {
   return {};
 }
 
-/// Reads the files in the folder's generations that `why` names.
-std::expected<void, Error> read_blamed_files(const std::string& folder, std::string_view why) {
-  using Entries = std::filesystem::directory_iterator;
-  std::error_code code;
-  for (Entries generation(folder, code); !code && generation != Entries(); generation.increment(code)) {
-    const std::string prefix = "/" + generation->path().filename().string() + "/";
-    if (!prefix.starts_with("/gen-") || !why.contains(prefix)) { continue; }
-    for (Entries file(generation->path(), code); !code && file != Entries(); file.increment(code)) {
-      if (!why.contains(prefix + file->path().filename().string())) { continue; }
-      if (auto read = read_from_disk(file->path()); !read) { return read; }
-    }
-    if (code) { break; }
-  }
-  if (code) { return failure_code(folder, "list the data folder", code); }
-  return {};
+/// `file`: a generation_file(), which may be empty or missing.
+std::expected<void, Error> read_blamed_file(const std::string& folder, const std::string& file) {
+  const std::string path = folder + "/" + file;
+  const auto is_there = file.empty() ? false : file_exists(path);
+  if (!is_there) { return std::unexpected(is_there.error()); }
+  return *is_there ? read_from_disk(path) : std::expected<void, Error>();
 }
 
 }  // namespace
 
-std::expected<bool, Error> has_passed(const std::string& folder, std::string_view why,
-                                      std::chrono::milliseconds pause) {
-  if (!is_failed_read(why)) { return false; }
+std::expected<bool, Error> has_passed(const std::string& folder, const Error& error, std::chrono::milliseconds pause) {
+  if (!error.is_failed_read) { return false; }
   std::expected<void, Error> read;
   for (int count = 0; count < kRereadsMax; ++count) {
     std::this_thread::sleep_for(pause);
-    read = read_blamed_files(folder, why);
+    read = read_blamed_file(folder, generation_file(error.path));
     if (read) { return true; }
   }
   if (read.error().code == Errc::damaged) { return false; }
@@ -67,7 +55,7 @@ std::expected<bool, Error> has_passed(const std::string& folder, std::string_vie
 
 std::expected<void, Error> verify_quarantined(const std::string& folder, const Damage& damage,
                                               const std::string& node_name) {
-  if (auto read = read_blamed_files(folder, damage.why); !read) { return read; }
+  if (auto read = read_blamed_file(folder, damage.file); !read) { return read; }
   const std::string generation = folder + "/" + damage.kept;
   const auto checkpoints = checkpoints_in(generation);
   if (!checkpoints) { return std::unexpected(checkpoints.error()); }

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <expected>
 #include <string>
-#include <string_view>
 
 #include "storage/error.hpp"
 #include "storage/folder.hpp"
@@ -17,9 +16,9 @@ namespace weir::storage {
 inline constexpr std::chrono::milliseconds kRereadPause{1'000};
 inline constexpr int kRereadsMax = 3;
 
-/// True if `why` reports a failed read, and the disk returns every byte of the file after a pause. False: `why` is
+/// True if `error` is a failed read, and the disk returns every byte of its file after a pause. False: it is
 /// evidence of damage.
-[[nodiscard]] std::expected<bool, Error> has_passed(const std::string& folder, std::string_view why,
+[[nodiscard]] std::expected<bool, Error> has_passed(const std::string& folder, const Error& error,
                                                     std::chrono::milliseconds pause = kRereadPause);
 
 /// Whether a node could start with the copy that was set aside. Verifies every byte of its log, state and checkpoints;

@@ -137,7 +137,7 @@ Scrub::Done Scrub::look_at(const RolledFile& file, Pace& pace) {
   if (!seal) { return std::unexpected(seal.error()); }
   const auto known = read_seal(file.generation, file.record, file.end);
   if (known && *known == *seal) { return {}; }
-  if (known) { return std::unexpected(Error{Errc::damaged, path + ": is not the file that was sealed"}); }
+  if (known) { return in_file(path, {Errc::damaged, "is not the file that was sealed"}); }
   // Without a seal, the next start is only slower.
   [[maybe_unused]] const auto written = write_seal(file.generation, file.record, *seal);
   return {};

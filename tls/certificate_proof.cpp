@@ -100,7 +100,7 @@ std::string CertificateProof::why_refused(const Stream& /*stream*/, const boost:
   return code.message();
 }
 
-std::expected<SharedProof, std::string> read_certificate_proof(const MemberFiles& files) {
+std::expected<SharedProof, values::InputError> read_certificate_proof(const MemberFiles& files) {
   const SharedContext context = bare_context();
   if (auto shown = show_certificate(*context, files.certificate, files.key); !shown) {
     return std::unexpected(shown.error());

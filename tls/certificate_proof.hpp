@@ -5,6 +5,7 @@
 
 #include "tls/context.hpp"
 #include "tls/member_proof.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::tls {
 
@@ -28,6 +29,6 @@ class CertificateProof final : public MemberProof {
 };
 
 /// Reads the three files of certificates. The error names the file and what is wrong with it.
-[[nodiscard]] std::expected<SharedProof, std::string> read_certificate_proof(const MemberFiles& files);
+[[nodiscard]] std::expected<SharedProof, values::InputError> read_certificate_proof(const MemberFiles& files);
 
 }  // namespace weir::tls

@@ -14,7 +14,7 @@
 namespace weir::tls {
 namespace {
 
-using Failed = std::unexpected<std::string>;
+using Failed = std::unexpected<values::InputError>;
 
 /// As ALPN writes it: its length, then the name.
 constexpr std::string_view kHttp11 = "\x08http/1.1";
@@ -100,8 +100,8 @@ SharedContext bare_context() {
   return context;
 }
 
-std::expected<void, std::string> show_certificate(const Context& context, const std::string& certificate_file,
-                                                  const std::string& key_file) {
+std::expected<void, values::InputError> show_certificate(const Context& context, const std::string& certificate_file,
+                                                         const std::string& key_file) {
   SSL_CTX* native = context.native();
   ERR_clear_error();
   if (SSL_CTX_use_certificate_chain_file(native, certificate_file.c_str()) != 1) {
@@ -133,7 +133,7 @@ std::expected<void, std::string> show_certificate(const Context& context, const 
   return {};
 }
 
-std::expected<void, std::string> trust_authority(const Context& context, const std::string& ca_file) {
+std::expected<void, values::InputError> trust_authority(const Context& context, const std::string& ca_file) {
   ERR_clear_error();
   if (SSL_CTX_load_verify_file(context.native(), ca_file.c_str()) != 1) {
     return failed(ca_file, "holds no certificate of an authority");
@@ -141,8 +141,8 @@ std::expected<void, std::string> trust_authority(const Context& context, const s
   return {};
 }
 
-std::expected<SharedContext, std::string> server_context(const std::string& certificate_file,
-                                                         const std::string& key_file) {
+std::expected<SharedContext, values::InputError> server_context(const std::string& certificate_file,
+                                                                const std::string& key_file) {
   SharedContext context = bare_context();
   if (auto shown = show_certificate(*context, certificate_file, key_file); !shown) {
     return std::unexpected(shown.error());
@@ -151,7 +151,7 @@ std::expected<SharedContext, std::string> server_context(const std::string& cert
   return context;
 }
 
-std::expected<SharedContext, std::string> client_context(const std::string& ca_file) {
+std::expected<SharedContext, values::InputError> client_context(const std::string& ca_file) {
   SharedContext context = bare_context();
   SSL_CTX* native = context->native();
   if (ca_file.empty()) {

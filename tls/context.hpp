@@ -6,6 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "values/input_error.hpp"
+
 struct ssl_ctx_st;
 
 namespace weir::tls {
@@ -32,19 +34,20 @@ using SharedContext = std::shared_ptr<const Context>;
 /// Has the context show a certificate. Both files are PEM; the certificate's file also holds the certificates between
 /// it and the authority's, if there are any. Fails unless the two complete a handshake. The error names the file and
 /// what is wrong with it.
-[[nodiscard]] std::expected<void, std::string> show_certificate(const Context& context,
-                                                                const std::string& certificate_file,
-                                                                const std::string& key_file);
+[[nodiscard]] std::expected<void, values::InputError> show_certificate(const Context& context,
+                                                                       const std::string& certificate_file,
+                                                                       const std::string& key_file);
 
 /// Has the context accept the certificates in `ca_file`, and those that they have signed. None needs to be a root.
-[[nodiscard]] std::expected<void, std::string> trust_authority(const Context& context, const std::string& ca_file);
+[[nodiscard]] std::expected<void, values::InputError> trust_authority(const Context& context,
+                                                                      const std::string& ca_file);
 
 /// For a server that shows a certificate (see show_certificate) and speaks HTTP/1.1 or 1.0.
-[[nodiscard]] std::expected<SharedContext, std::string> server_context(const std::string& certificate_file,
-                                                                       const std::string& key_file);
+[[nodiscard]] std::expected<SharedContext, values::InputError> server_context(const std::string& certificate_file,
+                                                                              const std::string& key_file);
 
 /// For clients, which ask servers for a certificate of their name. It must be signed by an authority in `ca_file`, or
 /// by one that this machine trusts if that is empty.
-[[nodiscard]] std::expected<SharedContext, std::string> client_context(const std::string& ca_file);
+[[nodiscard]] std::expected<SharedContext, values::InputError> client_context(const std::string& ca_file);
 
 }  // namespace weir::tls

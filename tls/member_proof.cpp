@@ -8,7 +8,7 @@
 
 namespace weir::tls {
 
-std::expected<SharedProof, std::string> read_member_proof(const MemberFiles& files) {
+std::expected<SharedProof, values::InputError> read_member_proof(const MemberFiles& files) {
   const std::array certificates{&files.certificate, &files.key, &files.authority};
   std::size_t named = 0;
   for (const std::string* file : certificates) { named += file->empty() ? 0U : 1U; }

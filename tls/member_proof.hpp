@@ -10,6 +10,7 @@
 #include <string>
 
 #include "tls/certificate_report.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::tls {
 
@@ -48,7 +49,7 @@ class MemberProof {
 using SharedProof = std::shared_ptr<const MemberProof>;
 
 /// Reads the files. Null if none is named. The error names the file and what to do, and never repeats a secret.
-[[nodiscard]] std::expected<SharedProof, std::string> read_member_proof(const MemberFiles& files);
+[[nodiscard]] std::expected<SharedProof, values::InputError> read_member_proof(const MemberFiles& files);
 
 /// A warning about files that every user of this machine may read; empty if there is none.
 [[nodiscard]] std::string remark_on(const MemberFiles& files);

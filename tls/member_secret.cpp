@@ -82,7 +82,7 @@ std::optional<std::string> decode_secret(std::string_view written) {
   return values::decode_base64(text, values::SpareBits::ignored);
 }
 
-std::expected<std::string, std::string> read_secret_text(const std::string& path) {
+std::expected<std::string, values::InputError> read_secret_text(const std::string& path) {
   std::error_code unknown;  // the file is opened next, and that reports what is wrong
   if (std::filesystem::is_directory(path, unknown)) {
     return std::unexpected(path + " is a folder; Docker creates one if the file to be mounted does not exist");
@@ -115,7 +115,7 @@ MemberSecret::Key MemberSecret::key(const std::string& caller, const std::string
   return derive(bytes_, "weir member key " + caller + '/' + callee);
 }
 
-std::expected<std::vector<MemberSecret>, std::string> read_member_secrets(const std::string& path) {
+std::expected<std::vector<MemberSecret>, values::InputError> read_member_secrets(const std::string& path) {
   const auto text = read_secret_text(path);
   if (!text) { return std::unexpected(text.error()); }
   std::vector<MemberSecret> secrets;

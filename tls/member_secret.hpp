@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "values/input_error.hpp"
+
 namespace weir::tls {
 
 class MemberSecret {
@@ -29,6 +31,6 @@ class MemberSecret {
 /// Reads one secret, or the two that are valid while one is exchanged for the other: a line each, at least 32 bytes as
 /// base64 or hexadecimal digits. Blank lines, quotes, a byte order mark and what follows a `#` are ignored. The error
 /// never repeats what the file says.
-[[nodiscard]] std::expected<std::vector<MemberSecret>, std::string> read_member_secrets(const std::string& path);
+[[nodiscard]] std::expected<std::vector<MemberSecret>, values::InputError> read_member_secrets(const std::string& path);
 
 }  // namespace weir::tls

@@ -79,8 +79,8 @@ std::string shown_file_name(const std::string& name) {
   return is_name ? name : "<hidden: may be a secret>";
 }
 
-std::string unreadable_file(const std::string& name, int error) {
-  return shown_file_name(name) + " cannot be read: " + std::generic_category().message(error);
+InputError unreadable_file(const std::string& name, int error) {
+  return {reason_of_errno(error), shown_file_name(name) + " cannot be read: " + std::generic_category().message(error)};
 }
 
 bool is_same_secret(std::string_view a, std::string_view b) {

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "values/input_error.hpp"
+
 namespace weir::values {
 
 inline constexpr std::size_t kTokenNameBytesMax = 32;
@@ -31,7 +33,7 @@ using Digest = std::array<std::uint8_t, 32>;
 /// is a placeholder unless the file or its directory exists, or the name is too plain to be a secret.
 [[nodiscard]] std::string shown_file_name(const std::string& name);
 /// "NAME cannot be read: …" for that `errno`, with the name as above.
-[[nodiscard]] std::string unreadable_file(const std::string& name, int error);
+[[nodiscard]] InputError unreadable_file(const std::string& name, int error);
 
 /// Compares in a time that does not depend on where the two differ.
 [[nodiscard]] bool is_same_secret(std::string_view a, std::string_view b);

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "values/reason.hpp"
+
 namespace weir::wire {
 
 enum class Errc : std::uint8_t {
@@ -18,6 +20,7 @@ enum class Errc : std::uint8_t {
 struct Error {
   Errc code;
   std::string text;  ///< names the thing and, where there is one, the way out
+  values::Reason reason = values::Reason::none;
 };
 
 }  // namespace weir::wire

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "values/reason.hpp"
 #include "wire/group.hpp"
 #include "wire/kafka.hpp"
 #include "wire/token.hpp"
@@ -120,11 +121,13 @@ struct Refused {
   /// events.
   bool names_no_event = false;
   bool may_end = false;  ///< of id_claimed, for older members: the claim can end, and the event then be stored
+  values::Reason reason = values::Reason::none;
   friend bool operator==(const Refused&, const Refused&) = default;
 };
 
-[[nodiscard]] inline Refused refusal(RefusalKind kind, std::string detail) {
-  return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail)};
+[[nodiscard]] inline Refused refusal(RefusalKind kind, std::string detail,
+                                     values::Reason reason = values::Reason::none) {
+  return {.kind = kind, .event = 0, .offset = {}, .detail = std::move(detail), .reason = reason};
 }
 
 using Outcome = std::variant<Published, Claimed, Refused, TopicChanged, GroupChanged, TokenChanged, KafkaChanged>;

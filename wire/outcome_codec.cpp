@@ -8,6 +8,7 @@
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/group_parts.hpp"
+#include "wire/older_wording.hpp"
 #include "wire/raft_generated.h"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
@@ -158,7 +159,8 @@ Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
           .offset = Offset{table.offset()},
           .detail = std::string(detail),
           .names_no_event = table.names_no_event(),
-          .may_end = table.may_end()};
+          .may_end = table.may_end(),
+          .reason = reason_in_older_wording(detail)};
 }
 
 TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {

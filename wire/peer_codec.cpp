@@ -6,6 +6,7 @@
 #include "wire/flat.hpp"
 #include "wire/hold_report_codec.hpp"
 #include "wire/member_check_codec.hpp"
+#include "wire/older_wording.hpp"
 #include "wire/outcome_codec.hpp"
 #include "wire/pack_codec.hpp"
 #include "wire/raft_codec.hpp"
@@ -205,7 +206,8 @@ std::expected<Welcome, Error> decode_welcome(const Payload& payload) {
   return Welcome{.hello = std::move(*hello),
                  .refusal = std::string(refusal),
                  .older_copy = table->older_copy(),
-                 .replaced_at = raft::Index{table->replaced_at()}};
+                 .replaced_at = raft::Index{table->replaced_at()},
+                 .reason = reason_in_older_wording(refusal)};
 }
 
 std::expected<FirstConfig, Error> decode_found(Payload& payload) {

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "raft/message.hpp"
+#include "values/reason.hpp"
 #include "wire/error.hpp"
 #include "wire/level.hpp"
 #include "wire/member_check.hpp"
@@ -66,7 +67,7 @@ struct Hello {
   std::optional<StatedRetention> retention = {};
   friend bool operator==(const Hello&, const Hello&) = default;
 };
-/// The acceptor's answer. A non-empty `refusal` gives the reason, and the connection closes.
+/// The acceptor's answer. A non-empty `refusal` says why it refuses, and the connection closes.
 struct Welcome {
   Hello hello;
   std::string refusal;
@@ -76,6 +77,7 @@ struct Welcome {
   /// The committed CONFIG entry after which the caller must return empty: a majority of the others has everything that
   /// it had. 0 = none.
   raft::Index replaced_at = {};
+  values::Reason reason = values::Reason::none;  ///< of the refusal
   friend bool operator==(const Welcome&, const Welcome&) = default;
 };
 /// Bootstrap: the CONFIG entry at index 1, term 1, for an empty node. Either that entry names the node's incarnation,

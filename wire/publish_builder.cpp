@@ -221,7 +221,7 @@ std::expected<raft::Bytes, Error> PublishBuilder::finish() {
   if (columns_->too_many()) { return too_large(columns_->events_max(), "events, expectations and commits"); }
   if (columns_->too_large()) { return too_large(kEntryBytesMax, "bytes, encoded"); }
   const PublishColumns columns = columns_->view();
-  if (const char* rule = broken_rule(columns)) { return malformed(std::string("request: ") + rule); }
+  if (const char* rule = broken_rule(columns).text) { return malformed(std::string("request: ") + rule); }
   const PublishColumns* part = &columns;
   auto data = write_publish({&part, 1}, 0);
   if (data.size() > kEntryBytesMax) { return too_large(kEntryBytesMax, "bytes, encoded"); }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/types.hpp"
+#include "values/reason.hpp"
 #include "wire/publish_entry.hpp"
 
 namespace weir::wire {
@@ -95,9 +96,13 @@ struct PublishColumns {
   }
 };
 
-/// The first rule of the format that the columns break, or nullptr. BlobColumn::at and NameColumn::at are safe only if
+struct BrokenRule {
+  const char* text = nullptr;  ///< null: all rules hold
+  values::Reason reason = values::Reason::none;
+};
+/// The first rule of the format that the columns break. BlobColumn::at and NameColumn::at are safe only if
 /// no rule is broken; the verifier's approval is not enough.
-[[nodiscard]] const char* broken_rule(const PublishColumns& columns);
+[[nodiscard]] BrokenRule broken_rule(const PublishColumns& columns);
 
 /// The most bytes that write_publish produces from these parts.
 [[nodiscard]] std::size_t written_bytes_max(std::span<const PublishColumns* const> parts);

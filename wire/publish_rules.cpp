@@ -138,36 +138,38 @@ bool principals_hold(const PublishColumns& columns) {
 
 }  // namespace
 
-const char* broken_rule(const PublishColumns& columns) {
+BrokenRule broken_rule(const PublishColumns& columns) {
   const std::size_t events = columns.event_count();
-  if (events == 0) { return "an entry has at least one event"; }
-  if (!blob_holds(columns.body)) { return "ends of bodies never fall, and the last is the size of all"; }
-  if (!requests_hold(columns)) { return "every request has events, and together they have all"; }
-  if (columns.topic.names.empty() || columns.topic.names.size() > events) { return "every topic has an event"; }
-  if (!sized(columns.topic.names, 1, kTopicBytesMax)) { return "a topic's name has 1 to 255 bytes"; }
-  if (!names_hold(columns.topic, events)) { return "topics are distinct, in order of first use, one number per event"; }
+  if (events == 0) { return {"an entry has at least one event"}; }
+  if (!blob_holds(columns.body)) { return {"ends of bodies never fall, and the last is the size of all"}; }
+  if (!requests_hold(columns)) { return {"every request has events, and together they have all"}; }
+  if (columns.topic.names.empty() || columns.topic.names.size() > events) { return {"every topic has an event"}; }
+  if (!sized(columns.topic.names, 1, kTopicBytesMax)) { return {"a topic's name has 1 to 255 bytes"}; }
+  if (!names_hold(columns.topic, events)) {
+    return {"topics are distinct, in order of first use, one number per event"};
+  }
   for (const auto* column : std::array{&columns.id, &columns.source, &columns.key}) {
-    if (!optional_blob_holds(*column, events)) { return "id, source and key: one value per event, or no column"; }
+    if (!optional_blob_holds(*column, events)) { return {"id, source and key: one value per event, or no column"}; }
   }
-  if (!ids_hold(columns.id)) { return "an event's id has at most 256 bytes"; }
+  if (!ids_hold(columns.id)) { return {"an event's id has at most 256 bytes", values::Reason::field_limit}; }
   if (columns.content_type.names.size() > events || !names_hold(columns.content_type, events)) {
-    return "content types are distinct, in order of first use, one number per event";
+    return {"content types are distinct, in order of first use, one number per event"};
   }
-  if (!headers_hold(columns)) { return "headers: one event, name and value per row, in the order of events"; }
-  if (!optional_blob_holds(columns.request_id, columns.request_end.size())) { return "request ids: one per request"; }
-  if (!ids_hold(columns.request_id)) { return "a request's id has at most 256 bytes"; }
+  if (!headers_hold(columns)) { return {"headers: one event, name and value per row, in the order of events"}; }
+  if (!optional_blob_holds(columns.request_id, columns.request_end.size())) { return {"request ids: one per request"}; }
+  if (!ids_hold(columns.request_id)) { return {"a request's id has at most 256 bytes", values::Reason::field_limit}; }
   if (!columns.request_number.empty() && columns.request_number.size() != columns.request_end.size()) {
-    return "request numbers: one per request, or none";
+    return {"request numbers: one per request, or none"};
   }
-  if (!expectations_hold(columns)) { return "expectations: one request, topic and offset below 2^62 per row"; }
-  if (!commits_hold(columns)) { return "commits: one request, group, lease and position below 2^62 per row"; }
-  if (!takes_hold(columns)) { return "takes: one event and position below 2^62 per row, in the order of events"; }
-  if (!are_events(columns.differing_event, columns)) { return "events that may differ: each once, in their order"; }
-  if (!are_events(columns.placed_event, columns)) { return "placed events: each once, in their order"; }
-  if (!producers_hold(columns)) { return "producers: one request, id, epoch and sequence per row, each in range"; }
-  if (!copies_hold(columns)) { return "copies: one request and known terms per row"; }
-  if (!principals_hold(columns)) { return "principals: one request and one digest per row"; }
-  return nullptr;
+  if (!expectations_hold(columns)) { return {"expectations: one request, topic and offset below 2^62 per row"}; }
+  if (!commits_hold(columns)) { return {"commits: one request, group, lease and position below 2^62 per row"}; }
+  if (!takes_hold(columns)) { return {"takes: one event and position below 2^62 per row, in the order of events"}; }
+  if (!are_events(columns.differing_event, columns)) { return {"events that may differ: each once, in their order"}; }
+  if (!are_events(columns.placed_event, columns)) { return {"placed events: each once, in their order"}; }
+  if (!producers_hold(columns)) { return {"producers: one request, id, epoch and sequence per row, each in range"}; }
+  if (!copies_hold(columns)) { return {"copies: one request and known terms per row"}; }
+  if (!principals_hold(columns)) { return {"principals: one request and one digest per row"}; }
+  return {};
 }
 
 }  // namespace weir::wire

@@ -95,7 +95,9 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
     }
   }
   PublishView view(std::move(data));
-  if (const char* rule = broken_rule(view.columns())) { return malformed(std::string("PUBLISH entry: ") + rule); }
+  if (const BrokenRule rule = broken_rule(view.columns()); rule.text != nullptr) {
+    return std::unexpected(Error{Errc::malformed, std::string("PUBLISH entry: ") + rule.text, rule.reason});
+  }
   return view;
 }
 

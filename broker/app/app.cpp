@@ -146,7 +146,7 @@ int App::run() {
   auto bucket = config_.bucket.url.empty()
                     ? nullptr
                     : open_bucket(config_.bucket, values::process_environment, log_renewals(log_));
-  if (!bucket) { throw std::runtime_error(bucket.error()); }
+  if (!bucket) { fail_on_input(bucket.error()); }
   open_peer_port();
   open_store(*bucket);
   build_node();
@@ -227,13 +227,16 @@ void App::build_node() {
   NodeEvents events;
   events.raft = [this](const raft::Event& event) { node_log_.raft(event); };
   events.phase = [this](Phase phase, const std::string& why) { on_phase(phase, why); };
-  events.damaged = [this](const std::string& why) { loss_ = {.why = why}; };
+  events.damaged = [this](const storage::Error& error) { loss_ = {.cause = error}; };
   if (may_rejoin(config_)) {
-    events.resync = [this](const std::string& why) { loss_ = {.why = why, .old = storage::OldData::deleted}; };
+    events.resync = [this](const std::string& why) {
+      loss_ = {.cause = {storage::Errc::damaged, why}, .old = storage::OldData::deleted};
+    };
   }
   if (config_.if_damaged == IfDamaged::rejoin) {
     events.rejoin = [this](const std::string& why) {
-      loss_ = {.why = why, .old = storage::OldData::deleted, .of = DataLoss::Of::own_cluster};
+      loss_ = {
+          .cause = {storage::Errc::damaged, why}, .old = storage::OldData::deleted, .of = DataLoss::Of::own_cluster};
     };
   }
   events.notice = [this](const std::string& text) { node_log_.notice(text); };

@@ -122,7 +122,7 @@ RestoreOptions restore_options(const RestoreCall& call) {
       sources_of(std::move(given)),
       {"data", "node", "disk.segment_bytes", "bucket.url", "bucket.region", "bucket.ca", "bucket.credentials_file",
        "bucket.allow_http", "bucket.addressing", "bucket.proxy", "bucket.encryption", "bucket.kms_key"});
-  if (!config) { throw std::runtime_error(config.error()); }
+  if (!config) { throw std::runtime_error(config.error().text); }
   RestoreOptions options{.folder = config->data, .node = config->node.name, .segment_bytes = config->segment_bytes};
   options.warn = [](const std::string& text) { say(stderr, "warning: " + text); };
   options.copies_objects = !call.refers;
@@ -130,7 +130,7 @@ RestoreOptions restore_options(const RestoreCall& call) {
   options.transactors = call.transactors;
   if (config->bucket.url.empty()) { return options; }
   auto bucket = open_bucket(config->bucket);
-  if (!bucket) { throw std::runtime_error(bucket.error()); }
+  if (!bucket) { throw std::runtime_error(bucket.error().text); }
   options.bucket = *std::move(bucket);
   return options;
 }
@@ -241,7 +241,7 @@ void recover(const std::string& folder, Recover how, Transactors transactors,
 
 Config offline_config(std::initializer_list<const CLI::Option*> flags) {
   auto config = load_settings(sources_of(given_among(flags)), {"data", "node", "disk.segment_bytes"});
-  if (!config) { throw std::runtime_error(config.error()); }
+  if (!config) { throw std::runtime_error(config.error().text); }
   return std::move(*config);
 }
 

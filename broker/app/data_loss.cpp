@@ -13,7 +13,7 @@ constexpr int kDiskFaultsMax = 3;
 
 /// Leaves the folder empty, and marked so that its node waits to be readmitted, whatever its `peers` are.
 std::expected<void, storage::Error> give_up_own_cluster(Config config, const DataLoss& loss) {
-  if (auto condemned = storage::condemn_folder(config.data, loss.why, loss.old); !condemned) { return condemned; }
+  if (auto condemned = storage::condemn_folder(config.data, loss.cause, loss.old); !condemned) { return condemned; }
   fit_to_disk(config, storage::LmdbLogStore::segment_bytes_for(config.data));
   // This begins the empty generation, which a start without may_rejoin() would refuse to do.
   const auto store = storage::LmdbLogStore::open({.folder = config.data,
@@ -40,16 +40,16 @@ std::expected<DataLosses::Then, storage::Error> DataLosses::handle(const Config&
     if (const auto done = storage::take_back_quarantined(config.data); !done) { return std::unexpected(done.error()); }
     return Then::restart;
   }
-  const auto passed = loss.of == DataLoss::Of::replica ? storage::has_passed(config.data, loss.why) : false;
+  const auto passed = loss.of == DataLoss::Of::replica ? storage::has_passed(config.data, loss.cause) : false;
   if (!passed) { return std::unexpected(passed.error()); }
   if (*passed) {
     const Log log(config.log_level, config.log_format, config.node.name);
-    log.warn("a read error has passed; the node keeps its data", {{"why", loss.why}});
+    log.warn("a read error has passed; the node keeps its data", {{"why", loss.cause.text}});
     return loss.has_failed_write ? Then::exit : count_disk_fault();
   }
   const std::string advice = may_rejoin(config) ? "" : advice_on_missing_pack(config.data, config.node.name);
   if (!advice.empty()) { return std::unexpected(storage::Error{storage::Errc::damaged, advice}); }
-  if (const auto done = storage::condemn_folder(config.data, loss.why, loss.old); !done) {
+  if (const auto done = storage::condemn_folder(config.data, loss.cause, loss.old); !done) {
     return std::unexpected(done.error());
   }
   if (!may_rejoin(config)) { return Then::exit; }

@@ -18,7 +18,7 @@ struct DataLoss {
     empty_replica = 3,  ///< the empty generation, in favour of the copy that was set aside
     late_replica = 4,   ///< that copy, which the cluster no longer accepts
   };
-  std::string why;
+  storage::Error cause;
   storage::OldData old = storage::OldData::kept;
   Of of = Of::replica;
   /// After a failed write or flush, only a new process may use the same files.

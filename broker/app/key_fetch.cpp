@@ -15,7 +15,7 @@ constexpr std::chrono::seconds kKeyFetchTimeout{5};
 
 std::expected<std::string, std::string> fetch_document(const KeyServer& server, const std::stop_token& stop) {
   auto proxy = outgoing::read_proxy(server.proxy);
-  if (!proxy) { return std::unexpected("jwt.keys_proxy " + proxy.error()); }
+  if (!proxy) { return std::unexpected("jwt.keys_proxy " + proxy.error().text); }
   tls::SharedContext trust;
   if (server.address.scheme == Scheme::https) { trust = server.trust ? server.trust : tls::client_context({}).value(); }
   const Endpoint& endpoint = server.address.endpoint;

@@ -5,17 +5,16 @@
 #include <cstdint>
 
 #include "broker/process/process_memory.hpp"
-#include "storage/file.hpp"
 
 namespace weir::broker {
 
 std::unique_ptr<storage::Scrub> start_scrub(storage::LmdbLogStore& store, const Config& config, Node& node,
                                             const boost::asio::any_io_executor& core, const Log& log) {
   const auto damaged = [&node, &log, core](const storage::Error& error) {
-    boost::asio::post(core, [&node, &log, why = error.text] {
-      log.error(storage::is_failed_read(why) ? "a stored file cannot be read" : "a stored file is damaged",
-                {{"why", why}});
-      node.stop_damaged(why);
+    boost::asio::post(core, [&node, &log, error] {
+      log.error(error.is_failed_read ? "a stored file cannot be read" : "a stored file is damaged",
+                {{"why", error.text}});
+      node.stop_damaged(error);
     });
   };
   const auto skipped = [&log, core](const storage::Error& error) {

@@ -3,11 +3,17 @@
 #include <chrono>
 #include <utility>
 
-#include "storage/file.hpp"
 #include "storage/quarantine.hpp"
 #include "storage/thread_start.hpp"
 
 namespace weir::broker {
+namespace {
+
+storage::Error cause_of(const storage::Damage& damage) {
+  return {.code = storage::Errc::damaged, .text = damage.why, .path = damage.file};
+}
+
+}  // namespace
 
 QuarantineWatch::QuarantineWatch(storage::Damage damage, const Config& config, const Node& node, const Clock& clock,
                                  const Log& log, std::function<void(DataLoss)> restart)
@@ -40,11 +46,11 @@ void QuarantineWatch::tick() {
       break;
     case Quarantine::Step::take_back:
       log_.info("nobody has readmitted this node; it restarts with the data that was set aside");
-      restart_({.why = damage_.why, .of = DataLoss::Of::empty_replica});
+      restart_({.cause = cause_of(damage_), .of = DataLoss::Of::empty_replica});
       break;
     case Quarantine::Step::set_aside:
       log_.info("the cluster continues without the data that was taken back; this node restarts empty");
-      restart_({.why = damage_.why, .of = DataLoss::Of::late_replica});
+      restart_({.cause = cause_of(damage_), .of = DataLoss::Of::late_replica});
       break;
   }
 }
@@ -59,7 +65,7 @@ void QuarantineWatch::take_finding() {
   if (std::exchange(last_error_, error.text) != error.text) {
     log_.warn("the data that was set aside cannot be taken back", {{"why", error.text}});
   }
-  const bool is_evidence = error.code == storage::Errc::damaged && !storage::is_failed_read(error.text);
+  const bool is_evidence = error.code == storage::Errc::damaged && !error.is_failed_read;
   quarantine_->verified(is_evidence ? Quarantine::Finding::damaged : Quarantine::Finding::unreadable,
                         clock_.steady_us());
 }

@@ -1,16 +1,13 @@
 #include "broker/app/serve_command.hpp"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
-#include <array>
-#include <cerrno>
+#include <boost/system/system_error.hpp>
 #include <cstdio>
 #include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "broker/app/app.hpp"
@@ -64,26 +61,23 @@ using Options = std::map<std::string, CLI::Option*, std::less<>>;
 
 [[nodiscard]] LoadedConfig load(const ConfigSources& sources) {
   auto loaded = load_config(sources);
-  if (!loaded) { throw std::runtime_error(loaded.error()); }
+  if (!loaded) { fail_on_input(loaded.error()); }
   return std::move(*loaded);
 }
 
-/// Goes by the text, which is all that the readers of settings, secrets and certificates keep of an error.
-[[nodiscard]] bool is_system_failure(std::string_view why) {
-  constexpr std::array kFailures{EIO, ESTALE, EROFS, EBADMSG, EUCLEAN, ENOMEM, ENFILE};
-  return std::ranges::any_of(kFailures,
-                             [why](int code) { return why.contains(std::generic_category().message(code)); });
-}
-
-/// A file that the disk does not return is no wrong setting: the next start may succeed.
 [[nodiscard]] int run_serve(ConfigSources given) {
+  const auto fail_for_now = [](const std::exception& failure) {
+    static_cast<void>(std::fputs(("weir: " + std::string(failure.what()) + "\n").c_str(), stderr));
+    return 1;
+  };
   try {
     LoadedConfig loaded = load(given);
     return run_broker({std::move(loaded), std::move(given)});
-  } catch (const std::runtime_error& failure) {
-    if (!is_system_failure(failure.what())) { throw; }
-    static_cast<void>(std::fputs(("weir: " + std::string(failure.what()) + "\n").c_str(), stderr));
-    return 1;
+  } catch (const TransientFailure& failure) {
+    return fail_for_now(failure);
+  } catch (const boost::system::system_error& failure) {
+    if (values::reason_of_errno(failure.code().value()) != values::Reason::system_failure) { throw; }
+    return fail_for_now(failure);
   }
 }
 

@@ -17,7 +17,7 @@ constexpr std::size_t kTokenFileBytesMax = 4096;
 
 }  // namespace
 
-std::expected<AdminTokenFile, std::string> read_admin_token(const std::string& path) {
+std::expected<AdminTokenFile, values::InputError> read_admin_token(const std::string& path) {
   std::error_code unknown;
   if (std::filesystem::is_directory(path, unknown)) {
     return std::unexpected(path + " is a folder; Docker creates one if the file to be mounted does not exist");

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/service/access/credentials.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -15,6 +16,6 @@ struct AdminTokenFile {
 
 /// Blanks, quotes, line ends and a byte order mark around the token are ignored. The error never repeats what the file
 /// says.
-[[nodiscard]] std::expected<AdminTokenFile, std::string> read_admin_token(const std::string& path);
+[[nodiscard]] std::expected<AdminTokenFile, values::InputError> read_admin_token(const std::string& path);
 
 }  // namespace weir::broker

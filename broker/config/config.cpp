@@ -23,7 +23,7 @@ namespace {
 constexpr std::string_view kConfigVariable = "WEIR_CONFIG";
 constexpr std::string_view kNodeName = "n1";
 
-using Checked = std::expected<void, std::string>;
+using Checked = std::expected<void, values::InputError>;
 
 using GivenByKey = std::map<std::string, values::Given, std::less<>>;
 
@@ -41,7 +41,7 @@ using GivenByKey = std::map<std::string, values::Given, std::less<>>;
          (meant == settings().end() ? "; weir config show lists them" : "; in a file it is " + std::string(meant->key));
 }
 
-std::expected<GivenByKey, std::string> read_file(const ConfigSources& sources) {
+std::expected<GivenByKey, values::InputError> read_file(const ConfigSources& sources) {
   GivenByKey given;
   const auto path = values::first_given({.flag = "config",
                                          .flag_value = flag_of(sources, "config"),
@@ -339,8 +339,8 @@ Checked check(const Config& config) {
 }
 
 /// Sets the setting if it was given, and returns its origin.
-std::expected<std::optional<std::string>, std::string> take(const Setting& setting, const ConfigSources& sources,
-                                                            const GivenByKey& file, Config& config) {
+std::expected<std::optional<std::string>, values::InputError> take(const Setting& setting, const ConfigSources& sources,
+                                                                   const GivenByKey& file, Config& config) {
   const auto given = find_given(setting, sources, file);
   if (!given) { return std::nullopt; }
   if (auto set = setting.set(config, given->value); !set) {
@@ -351,7 +351,7 @@ std::expected<std::optional<std::string>, std::string> take(const Setting& setti
 
 }  // namespace
 
-std::expected<LoadedConfig, std::string> load_config(const ConfigSources& sources) {
+std::expected<LoadedConfig, values::InputError> load_config(const ConfigSources& sources) {
   const auto file = read_file(sources);
   if (!file) { return std::unexpected(file.error()); }
   LoadedConfig loaded;
@@ -382,8 +382,8 @@ std::expected<LoadedConfig, std::string> load_config(const ConfigSources& source
   return loaded;
 }
 
-std::expected<Config, std::string> load_settings(const ConfigSources& sources,
-                                                 std::initializer_list<std::string_view> keys) {
+std::expected<Config, values::InputError> load_settings(const ConfigSources& sources,
+                                                        std::initializer_list<std::string_view> keys) {
   const auto file = read_file(sources);
   if (!file) { return std::unexpected(file.error()); }
   Config config;

@@ -27,6 +27,7 @@
 #include "storage/scrub.hpp"
 #include "tls/context.hpp"
 #include "tls/member_proof.hpp"
+#include "values/input_error.hpp"
 #include "values/source.hpp"
 
 namespace weir::broker {
@@ -124,7 +125,7 @@ struct Setting {
   std::string_view flag;
   SettingShape shape = SettingShape::value;
   SettingText text;
-  std::expected<void, std::string> (*set)(Config&, std::string_view text) = nullptr;
+  std::expected<void, values::InputError> (*set)(Config&, std::string_view text) = nullptr;
   std::string (*show)(const Config&) = nullptr;
   std::string (*range)() = nullptr;
 };
@@ -169,12 +170,12 @@ struct LoadedConfig {
 };
 
 /// Reads, completes and checks the settings. The error is one line that names the setting, its origin and what to do.
-[[nodiscard]] std::expected<LoadedConfig, std::string> load_config(const ConfigSources& sources);
+[[nodiscard]] std::expected<LoadedConfig, values::InputError> load_config(const ConfigSources& sources);
 
 /// Reads only the settings with these keys, for commands that work without a broker. It does not matter to them if
 /// other settings are missing or wrong.
-[[nodiscard]] std::expected<Config, std::string> load_settings(const ConfigSources& sources,
-                                                               std::initializer_list<std::string_view> keys);
+[[nodiscard]] std::expected<Config, values::InputError> load_settings(const ConfigSources& sources,
+                                                                      std::initializer_list<std::string_view> keys);
 
 /// Fills in the sizes that are `auto`, which are 0 until then, and those that follow from them. `segment_bytes` is what
 /// suits the disk.

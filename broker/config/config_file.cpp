@@ -70,7 +70,7 @@ std::expected<void, std::string> collect(const std::string& path, const std::str
   return {};
 }
 
-std::expected<std::string, std::string> read_text(const std::string& path) {
+std::expected<std::string, values::InputError> read_text(const std::string& path) {
   std::error_code error;
   if (std::filesystem::is_directory(path, error)) {
     return std::unexpected("it is a folder; Docker creates one if the file to be mounted does not exist");
@@ -79,7 +79,9 @@ std::expected<std::string, std::string> read_text(const std::string& path) {
   std::string text;
   for (char byte = 0; in.get(byte);) { text += byte; }
   if (!in.is_open() || in.bad()) {
-    return std::unexpected("cannot be read: " + std::generic_category().message(errno));
+    const int code = errno;
+    return std::unexpected(
+        values::InputError(values::reason_of_errno(code), "cannot be read: " + std::generic_category().message(code)));
   }
   const auto utf8 = values::as_utf8(text);
   if (!utf8) { return std::unexpected(utf8.error()); }
@@ -88,7 +90,7 @@ std::expected<std::string, std::string> read_text(const std::string& path) {
 
 }  // namespace
 
-std::expected<std::vector<FileSetting>, std::string> read_config_file(const std::string& path) {
+std::expected<std::vector<FileSetting>, values::InputError> read_config_file(const std::string& path) {
   const auto text = read_text(path);
   if (!text) { return std::unexpected("config file " + values::shown_file_name(path) + ": " + text.error()); }
   const toml::parse_result parsed = toml::parse(*text, path);

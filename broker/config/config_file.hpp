@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "values/input_error.hpp"
+
 namespace weir::broker {
 
 struct FileSetting {
@@ -15,6 +17,6 @@ struct FileSetting {
 };
 
 /// The error names the file and, if possible, the line.
-[[nodiscard]] std::expected<std::vector<FileSetting>, std::string> read_config_file(const std::string& path);
+[[nodiscard]] std::expected<std::vector<FileSetting>, values::InputError> read_config_file(const std::string& path);
 
 }  // namespace weir::broker

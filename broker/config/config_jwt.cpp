@@ -23,7 +23,7 @@ constexpr std::uint64_t kKeyRefreshMsMin = 1000;
 /// A clock that is further off needs repair, not leeway.
 constexpr std::uint64_t kLeewayMsMax = 600'000;
 
-std::expected<std::string, std::string> read_key_file(const std::string& path) {
+std::expected<std::string, values::InputError> read_key_file(const std::string& path) {
   // `--jwt-secret-file "$FILE"` without that variable must not open the broker to everybody.
   if (path.empty()) { return std::unexpected("must name a file"); }
   std::ifstream in(path, std::ios::binary);
@@ -248,7 +248,7 @@ constexpr std::array kSignedTokens = row::section(
              .values = "An HTTPS URL, or an HTTP URL with a loopback address",
              .preset = "that of jwt.issuer, if there are no other keys",
              .advice = "It needs `jwt.issuer` and `jwt.audience`. See [key servers](api/access.md#key-servers)."},
-            [](Config& c, std::string_view url) { return set_key_server_url(c.tokens.key_server, url); },
+            [](Config& c, std::string_view url) -> row::Parsed { return set_key_server_url(c.tokens.key_server, url); },
             [](const Config& c) { return c.tokens.key_server.url; }),
         row::other("jwt.keys_ca", "jwt-keys-ca",
                    {.help = "File with the certificate authority of the server at jwt.keys_url",

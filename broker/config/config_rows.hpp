@@ -9,12 +9,13 @@
 #include <string_view>
 
 #include "broker/config/config.hpp"
+#include "values/input_error.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::row {
 
-using Parsed = std::expected<void, std::string>;
+using Parsed = std::expected<void, values::InputError>;
 
 /// The longest time that can be set: a day. Everything that waits counts in ms, far below the limit of 2^32.
 inline constexpr std::uint64_t kMsMax = 86'400'000;
@@ -27,8 +28,8 @@ Parsed assign(T& field, const std::expected<std::uint64_t, std::string>& parsed)
   return {};
 }
 
-template <class T>
-Parsed choose(T& field, std::expected<T, std::string> parsed) {
+template <class T, class Error>
+Parsed choose(T& field, std::expected<T, Error> parsed) {
   if (!parsed) { return std::unexpected(std::move(parsed.error())); }
   field = *parsed;
   return {};

@@ -1,14 +1,15 @@
 #include "broker/config/encryption_files.hpp"
 
-#include <stdexcept>
 #include <utility>
+
+#include "broker/process/process.hpp"
 
 namespace weir::broker {
 
 std::shared_ptr<Certificates> open_certificates(const Config& config, const Log& log) {
   if (config.certificate.certificate.empty()) { return nullptr; }
   auto certificates = std::make_shared<Certificates>(config.certificate, &log);
-  if (const auto read = certificates->read(); !read) { throw std::runtime_error(read.error()); }
+  if (const auto read = certificates->read(); !read) { fail_on_input(read.error()); }
   return certificates;
 }
 
@@ -16,7 +17,7 @@ std::shared_ptr<MemberCredential> open_member_credential(const Config& config, c
   const tls::MemberFiles& files = config.member_files;
   if ((files.secret + files.certificate + files.key + files.authority).empty()) { return nullptr; }
   auto credential = std::make_shared<MemberCredential>(config, &log);
-  if (const auto read = credential->read(); !read) { throw std::runtime_error(read.error()); }
+  if (const auto read = credential->read(); !read) { fail_on_input(read.error()); }
   return credential;
 }
 

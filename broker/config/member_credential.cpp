@@ -18,7 +18,7 @@ MemberCredential::Source MemberCredential::source_of(const tls::MemberFiles& fil
           .watched = {files.certificate, files.key, files.authority}};
 }
 
-std::expected<MemberCredential::Candidate, std::string> MemberCredential::load() {
+std::expected<MemberCredential::Candidate, values::InputError> MemberCredential::load() {
   const auto loaded = tls::read_member_proof(files_);
   if (!loaded) { return std::unexpected(loaded.error()); }
   tls::CertificateReport report = (*loaded)->report();

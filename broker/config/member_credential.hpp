@@ -10,6 +10,7 @@
 #include "broker/config/config.hpp"
 #include "broker/runtime/reloaded_credential.hpp"
 #include "tls/member_proof.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -25,7 +26,7 @@ class MemberCredential final : public ReloadedCredential {
 
  private:
   [[nodiscard]] static Source source_of(const tls::MemberFiles& files);
-  [[nodiscard]] std::expected<Candidate, std::string> load() override;
+  [[nodiscard]] std::expected<Candidate, values::InputError> load() override;
 
   tls::MemberFiles files_;
   /// The node cannot work unless other members accept its certificate, so a defect is an error and not a warning.

@@ -42,7 +42,7 @@ bool changes_on_signal(std::string_view key) {
 
 bool RunningSettings::take(const Read& read, const Log& log) {
   if (!read) {
-    log.error("the settings cannot be used; nothing has changed", {{"why", read.error()}});
+    log.error("the settings cannot be used; nothing has changed", {{"why", read.error().text}});
     return false;
   }
   for (std::size_t i = 0; i < loaded_.settings.size(); ++i) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/config/config.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -22,7 +23,7 @@ class RunningSettings {
   /// The settings in force. Main thread.
   [[nodiscard]] const Config& config() const { return loaded_.config; }
 
-  using Read = std::expected<LoadedConfig, std::string>;
+  using Read = std::expected<LoadedConfig, values::InputError>;
   /// Reads the sources again, and changes nothing. Any thread: nothing in this process changes its environment.
   [[nodiscard]] Read read() const { return load_config(sources_); }
   /// Takes over what can change, and logs what has changed. Returns false if there was an error: then nothing changes.

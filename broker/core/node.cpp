@@ -38,8 +38,8 @@ void Node::start() {
   parts_->recovery.start();
 }
 
-void Node::stop_damaged(const std::string& why) {
-  parts_->life.fail({.code = storage::Errc::damaged, .text = why});
+void Node::stop_damaged(const storage::Error& error) {
+  parts_->life.fail(error);
 }
 
 void Node::pack_damaged(std::uint64_t number, const storage::Error& error) {

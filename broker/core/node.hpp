@@ -62,7 +62,7 @@ class Node {
   /// timeout_ms at the latest.
   void drain(std::uint32_t timeout_ms, std::move_only_function<void()> done);
   /// Stops the node because data on its disk is damaged (NodeEvents::damaged).
-  void stop_damaged(const std::string& why);
+  void stop_damaged(const storage::Error& error);
   /// This node's copy of a pack is damaged. The node fetches it from a peer.
   void pack_damaged(std::uint64_t number, const storage::Error& error);
   /// Without memory left, the node refuses events and claims. Changes that free memory are still accepted.

@@ -56,6 +56,7 @@ NodeStatus Node::status() const {
   const Roster& roster = parts_->roster;
   const auto dial_errors = [&] { return dial_errors_text(roster.network().unreached(), parts_->members); };
   status.contact.missing_because = no_leader_text(roster.table(), roster.local());
+  status.contact.is_other_incarnation = is_refused_as_other_incarnation(roster.table(), roster.local());
   status.warnings.plain_peers = roster.network().plain_peers();
   if (parts_->writes.room() == storage::DiskSpace::nearly_full) {
     status.disk = "the disk is full: this node takes no more events until there is room";

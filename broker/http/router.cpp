@@ -63,8 +63,10 @@ std::string allowed(std::span<const Route> routes) {
 }
 
 Failure no_such_route(const Request& request) {
-  return not_found("there is no route " + request.path +
-                   "; events are at /v1/events/{topic}, and /openapi.json lists all routes");
+  return {.kind = FailureKind::not_found,
+          .detail = "there is no route " + request.path +
+                    "; events are at /v1/events/{topic}, and /openapi.json lists all routes",
+          .reason = values::Reason::unknown_route};
 }
 
 }  // namespace

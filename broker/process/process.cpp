@@ -71,6 +71,11 @@ std::uint16_t free_port(const std::string& host) {
   return acceptor.local_endpoint(code).port();
 }
 
+void fail_on_input(const values::InputError& error) {
+  if (error.reason == values::Reason::system_failure) { throw TransientFailure(error.text); }
+  throw std::runtime_error(error.text);
+}
+
 bool is_usage(const storage::Error& error) {
   return error.code == storage::Errc::setup || error.code == storage::Errc::in_use ||
          error.code == storage::Errc::mismatch;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "storage/error.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -15,6 +16,9 @@ namespace weir::broker {
 class TransientFailure : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
+
+/// Ends a start. A file that the disk does not return is no wrong setting, and throws TransientFailure.
+[[noreturn]] void fail_on_input(const values::InputError& error);
 
 /// A crash leaves no core dump: the memory holds tokens, keys and events. Applies to this process and its children. Who
 /// needs a dump raises the limit of the running process: `prlimit --core=unlimited --pid PID`.

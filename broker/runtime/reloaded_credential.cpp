@@ -9,7 +9,7 @@
 
 namespace weir::broker {
 
-std::expected<void, std::string> ReloadedCredential::read() {
+std::expected<void, values::InputError> ReloadedCredential::read() {
   // Before loading: what changes meanwhile is loaded again. A failure is retried, because a file that has become
   // readable, or a certificate that has become valid, has the same stamp as before.
   std::vector<Stamp> before = stamps();
@@ -33,9 +33,10 @@ bool ReloadedCredential::look() {
   if (stamps() != seen_) {
     const auto done = read();
     is_another = done.has_value();
-    if (!done && done.error() != logged_fault_) {
-      warn(std::string(source_.name) + " has changed and cannot be used; the old one stays in force", done.error());
-      logged_fault_ = done.error();
+    if (!done && done.error().text != logged_fault_) {
+      warn(std::string(source_.name) + " has changed and cannot be used; the old one stays in force",
+           done.error().text);
+      logged_fault_ = done.error().text;
     }
   }
   const std::string notice = end_notice(end_s(), machine_clock_ms() / 1000, source_.name);
@@ -47,8 +48,8 @@ bool ReloadedCredential::look() {
 bool ReloadedCredential::read_again() {
   const auto done = read();
   if (!done) {
-    warn(std::string(source_.name) + " cannot be used; the old one stays in force", done.error());
-    logged_fault_ = done.error();
+    warn(std::string(source_.name) + " cannot be used; the old one stays in force", done.error().text);
+    logged_fault_ = done.error().text;
   }
   return done.has_value();
 }

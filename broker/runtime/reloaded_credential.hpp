@@ -12,6 +12,7 @@
 
 #include "broker/runtime/log.hpp"
 #include "tls/certificate_report.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -26,7 +27,7 @@ class ReloadedCredential {
   ReloadedCredential& operator=(const ReloadedCredential&) = delete;
 
   /// Loads the files. The error names the one that cannot be used, and why.
-  [[nodiscard]] std::expected<void, std::string> read();
+  [[nodiscard]] std::expected<void, values::InputError> read();
   /// Loads the files if they have changed, and logs it. Two files are never replaced at the same moment, so a failure
   /// is logged once and retried with every call. Returns whether there is another credential.
   [[nodiscard]] bool look();
@@ -63,7 +64,7 @@ class ReloadedCredential {
     friend bool operator==(const Stamp&, const Stamp&) = default;
   };
 
-  [[nodiscard]] virtual std::expected<Candidate, std::string> load() = 0;
+  [[nodiscard]] virtual std::expected<Candidate, values::InputError> load() = 0;
 
   [[nodiscard]] std::vector<Stamp> stamps() const;
   [[nodiscard]] std::string why_refused(const tls::CertificateReport& report) const;

@@ -133,9 +133,10 @@ std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url, Buc
 }
 
 /// The first of these variables that is set, else the line of the profile in AWS_CONFIG_FILE. It may be empty.
-std::expected<values::Given, std::string> aws_setting(const values::Environment& environment,
-                                                      std::initializer_list<const char*> variables,
-                                                      std::string Profile::* line, const std::string& line_name) {
+std::expected<values::Given, values::InputError> aws_setting(const values::Environment& environment,
+                                                             std::initializer_list<const char*> variables,
+                                                             std::string Profile::* line,
+                                                             const std::string& line_name) {
   for (const char* const name : variables) {
     if (std::string value = aws_variable(environment, name); !value.empty()) {
       return values::Given{std::move(value), name};
@@ -146,8 +147,8 @@ std::expected<values::Given, std::string> aws_setting(const values::Environment&
   return values::Given{(*profile).*line, line_name + " in " + kConfigFileVariable};
 }
 
-std::expected<std::string, std::string> choose_region(const BucketSettings& settings, const BucketUrl& url,
-                                                      const values::Environment& environment) {
+std::expected<std::string, values::InputError> choose_region(const BucketSettings& settings, const BucketUrl& url,
+                                                             const values::Environment& environment) {
   if (!settings.region.empty()) { return settings.region; }
   if (std::string named = url.server ? region_in_host(url.server->endpoint.host) : ""; !named.empty()) { return named; }
   const auto region = aws_setting(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"}, &Profile::region, "region");
@@ -158,8 +159,9 @@ std::expected<std::string, std::string> choose_region(const BucketSettings& sett
 }
 
 /// Finds the server for s3://.
-std::expected<void, std::string> choose_server(BucketUrl& url, const std::string& region, BucketAddressing addressing,
-                                               const values::Environment& environment) {
+std::expected<void, values::InputError> choose_server(BucketUrl& url, const std::string& region,
+                                                      BucketAddressing addressing,
+                                                      const values::Environment& environment) {
   url.is_virtual_hosted = addressing == BucketAddressing::virtual_hosted;
   const auto given =
       aws_setting(environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, &Profile::endpoint_url, "endpoint_url");
@@ -202,8 +204,8 @@ bool is_region(std::string_view name) {
   return !name.empty() && name.size() <= kRegionBytesMax && std::ranges::all_of(name, is_name_character);
 }
 
-std::expected<BucketAddress, std::string> locate_bucket(const BucketSettings& settings,
-                                                        const values::Environment& environment) {
+std::expected<BucketAddress, values::InputError> locate_bucket(const BucketSettings& settings,
+                                                               const values::Environment& environment) {
   auto url = parse_bucket_url(settings.url, settings.addressing);
   if (!url) { return std::unexpected("bucket.url " + url.error()); }
   const auto region = choose_region(settings, *url, environment);
@@ -237,7 +239,7 @@ bool may_be_plain(const Endpoint& host, const BucketSettings& settings) {
   return settings.allow_http || (settings.proxy.empty() && (is_loopback(host) || host.host == "localhost"));
 }
 
-std::expected<outgoing::Server, std::string> server_for(const values::Url& url, const BucketSettings& settings) {
+std::expected<outgoing::Server, values::InputError> server_for(const values::Url& url, const BucketSettings& settings) {
   auto proxy = outgoing::read_proxy(settings.proxy);
   if (!proxy) { return std::unexpected("bucket.proxy " + proxy.error()); }
   outgoing::Server server{.address = url.server, .authority = url.authority, .proxy = *std::move(proxy)};

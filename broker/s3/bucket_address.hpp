@@ -8,6 +8,7 @@
 #include "broker/runtime/web_address.hpp"
 #include "broker/s3/bucket_settings.hpp"
 #include "tls/outgoing/server.hpp"
+#include "values/input_error.hpp"
 #include "values/source.hpp"
 #include "values/url.hpp"
 
@@ -28,14 +29,14 @@ struct BucketAddress {
 [[nodiscard]] bool is_region(std::string_view name);
 
 /// The error names the setting.
-[[nodiscard]] std::expected<BucketAddress, std::string> locate_bucket(const BucketSettings& settings,
-                                                                      const values::Environment& environment);
+[[nodiscard]] std::expected<BucketAddress, values::InputError> locate_bucket(const BucketSettings& settings,
+                                                                             const values::Environment& environment);
 
 /// Whether the settings allow plain HTTP to this host.
 [[nodiscard]] bool may_be_plain(const Endpoint& host, const BucketSettings& settings);
 /// The way to the bucket's server or to its token service. Reads the files of bucket.ca and bucket.proxy.
-[[nodiscard]] std::expected<outgoing::Server, std::string> server_for(const values::Url& url,
-                                                                      const BucketSettings& settings);
+[[nodiscard]] std::expected<outgoing::Server, values::InputError> server_for(const values::Url& url,
+                                                                             const BucketSettings& settings);
 
 [[nodiscard]] bool is_at_aws(const std::string& host);
 /// With a dot in front.

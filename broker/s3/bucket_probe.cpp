@@ -18,7 +18,7 @@ constexpr std::size_t kProbeBytes = 20;
 
 /// `right` is its name in AWS's policies.
 std::unexpected<std::string> cannot(const std::string& action, const std::string& right, const storage::Error& error) {
-  const bool is_denied = error.text.contains("403 AccessDenied");
+  const bool is_denied = error.outage == storage::Outage::denied;
   return std::unexpected("cannot " + action + ": " + error.text +
                          (is_denied ? "; the access key must be valid and have the right " + right : ""));
 }

@@ -43,7 +43,7 @@ std::expected<values::Url, std::string> locate_agent(const values::Environment& 
 }
 
 /// Empty if the agent needs none. The platform rotates the file.
-std::expected<std::string, std::string> token_for(const Agent& agent) {
+std::expected<std::string, values::InputError> token_for(const Agent& agent) {
   const std::string name = agent.token_file.empty() ? kAgentTokenVariable : kAgentTokenFileVariable;
   const auto text = agent.token_file.empty() ? agent.token : read_secret_file(agent.token_file);
   if (!text) { return std::unexpected(name + ": " + text.error()); }
@@ -56,7 +56,7 @@ std::expected<std::string, std::string> token_for(const Agent& agent) {
 
 std::expected<IssuedKey, std::string> ask_agent(const Agent& agent, const std::stop_token& stop) {
   const auto token = token_for(agent);
-  if (!token) { return std::unexpected(token.error()); }
+  if (!token) { return std::unexpected(token.error().text); }
   const auto failed = [&agent](const std::string& why) {
     return std::unexpected("container credentials at " + agent.server.authority + " have failed: " + why);
   };
@@ -86,7 +86,7 @@ bool names_container_agent(const values::Environment& environment) {
 }
 
 /// The bucket's proxy and CA are not the agent's.
-std::expected<KeyIssuer, std::string> container_credentials(const values::Environment& environment) {
+std::expected<KeyIssuer, values::InputError> container_credentials(const values::Environment& environment) {
   const auto url = locate_agent(environment);
   if (!url) { return std::unexpected(url.error()); }
   auto server = server_for(*url, {});

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/s3/key_renewal.hpp"
+#include "values/input_error.hpp"
 #include "values/source.hpp"
 
 namespace weir::broker::s3 {
@@ -12,6 +13,7 @@ namespace weir::broker::s3 {
 /// No agent is ever asked unless a variable names it.
 [[nodiscard]] bool names_container_agent(const values::Environment& environment);
 /// Reads AWS's variables and checks the token, but makes no request. The error names the variable.
-[[nodiscard]] std::expected<KeyIssuer, std::string> container_credentials(const values::Environment& environment);
+[[nodiscard]] std::expected<KeyIssuer, values::InputError> container_credentials(
+    const values::Environment& environment);
 
 }  // namespace weir::broker::s3

@@ -75,8 +75,8 @@ Profiles profiles_in(std::string_view text) {
   return profiles;
 }
 
-std::expected<Profile, std::string> read_credentials(const std::string& file, const std::string& profile,
-                                                     Sharing sharing) {
+std::expected<Profile, values::InputError> read_credentials(const std::string& file, const std::string& profile,
+                                                            Sharing sharing) {
   const auto text = read_secret_file(file);
   if (!text) { return std::unexpected(text.error()); }
   auto found = parse_credentials(*text, profile, sharing);
@@ -84,7 +84,7 @@ std::expected<Profile, std::string> read_credentials(const std::string& file, co
   return found;
 }
 
-std::expected<Profile, std::string> credentials_in(const values::Environment& environment) {
+std::expected<Profile, values::InputError> credentials_in(const values::Environment& environment) {
   Credentials credentials{.key_id = aws_variable(environment, "AWS_ACCESS_KEY_ID"),
                           .secret = aws_variable(environment, "AWS_SECRET_ACCESS_KEY"),
                           .session_token = aws_variable(environment, "AWS_SESSION_TOKEN")};
@@ -103,7 +103,7 @@ std::expected<Profile, std::string> credentials_in(const values::Environment& en
 
 /// The variable that names the file to take the key from. The config file comes after the credentials file and a web
 /// identity, and before a container's agent.
-std::expected<std::string, std::string> choose_aws_file(const values::Environment& environment) {
+std::expected<std::string, values::InputError> choose_aws_file(const values::Environment& environment) {
   std::string shared = "AWS_SHARED_CREDENTIALS_FILE";
   const std::string file = aws_variable(environment, shared);
   if (file.empty() && !aws_variable(environment, kIdentityFileVariable).empty()) { return shared; }
@@ -123,7 +123,7 @@ bool fits_headers(const Credentials& credentials) {
          std::ranges::all_of(credentials.session_token, is_visible);
 }
 
-std::expected<std::string, std::string> read_secret_file(const std::string& file) {
+std::expected<std::string, values::InputError> read_secret_file(const std::string& file) {
   std::ifstream in(file, std::ios::binary);
   std::string text(kCredentialsBytesMax + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
@@ -162,7 +162,8 @@ std::expected<Profile, std::string> parse_credentials(std::string_view text, con
   return Profile{.credentials = credentials};
 }
 
-std::expected<Profile, std::string> aws_profile(const values::Environment& environment, const std::string& variable) {
+std::expected<Profile, values::InputError> aws_profile(const values::Environment& environment,
+                                                       const std::string& variable) {
   const std::string file = aws_variable(environment, variable);
   if (std::error_code ignored; !std::filesystem::is_regular_file(file, ignored)) { return Profile{}; }
   const auto text = read_secret_file(file);
@@ -177,7 +178,7 @@ std::expected<Profile, std::string> aws_profile(const values::Environment& envir
 CredentialSource::CredentialSource() = default;
 CredentialSource::~CredentialSource() = default;
 
-std::expected<std::unique_ptr<CredentialSource>, std::string> CredentialSource::open(
+std::expected<std::unique_ptr<CredentialSource>, values::InputError> CredentialSource::open(
     const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report) {
   auto source = std::make_unique<CredentialSource>();
   std::string file = settings.credentials_file;
@@ -219,7 +220,7 @@ Credentials CredentialSource::current() {
   auto read = read_credentials(file_, profile_, sharing_);
   // Whoever only rotates keys in the file must not be able to run commands in a broker.
   if (read && !read->command.empty()) { read = std::unexpected(file_ + ": credential_process needs a restart"); }
-  complaint_ = read ? "" : read.error();
+  complaint_ = read ? "" : read.error().text;
   if (read) { credentials_ = std::move(read->credentials); }
   return credentials_;
 }

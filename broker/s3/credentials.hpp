@@ -11,6 +11,7 @@
 
 #include "broker/s3/bucket_settings.hpp"
 #include "tls/outgoing/timer.hpp"
+#include "values/input_error.hpp"
 #include "values/source.hpp"
 
 namespace weir::broker::s3 {
@@ -45,19 +46,19 @@ enum class Sharing : std::uint8_t { own = 1, shared = 2 };
 [[nodiscard]] std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile,
                                                                     Sharing sharing = Sharing::own);
 /// Reads a file of at most 64 KiB. The error begins with its name.
-[[nodiscard]] std::expected<std::string, std::string> read_secret_file(const std::string& file);
+[[nodiscard]] std::expected<std::string, values::InputError> read_secret_file(const std::string& file);
 
 inline constexpr const char* kConfigFileVariable = "AWS_CONFIG_FILE";
 /// The selected profile in the file that this variable names. As for AWS's tools, it is empty if either is missing.
-[[nodiscard]] std::expected<Profile, std::string> aws_profile(const values::Environment& environment,
-                                                              const std::string& variable);
+[[nodiscard]] std::expected<Profile, values::InputError> aws_profile(const values::Environment& environment,
+                                                                     const std::string& variable);
 
 class KeyRenewal;
 
 class CredentialSource {
  public:
   /// Runs no command and makes no request.
-  [[nodiscard]] static std::expected<std::unique_ptr<CredentialSource>, std::string> open(
+  [[nodiscard]] static std::expected<std::unique_ptr<CredentialSource>, values::InputError> open(
       const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report = {});
   CredentialSource();
   ~CredentialSource();

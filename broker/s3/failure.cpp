@@ -85,6 +85,7 @@ Failure failure_of(const ResponseHead& head, const ErrorDocument& error, const S
   if (failure.cause == Cause::refused) { failure.text += advice_on(head, error, request); }
   if (error.code == kArchivedCode) { failure.text += "; move the object back from its archive class"; }
   if (error.code == kNoBucketCode) { failure.outage = storage::Outage::no_bucket; }
+  if (head.status == 403 && error.code == "AccessDenied") { failure.outage = storage::Outage::denied; }
   return failure;
 }
 

@@ -196,9 +196,8 @@ RenewalReport log_renewals(const Log& log) {
   };
 }
 
-std::expected<std::shared_ptr<storage::ObjectStore>, std::string> open_bucket(const BucketSettings& settings,
-                                                                              const values::Environment& environment,
-                                                                              const RenewalReport& report) {
+std::expected<std::shared_ptr<storage::ObjectStore>, values::InputError> open_bucket(
+    const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report) {
   auto address = s3::locate_bucket(settings, environment);
   if (!address) { return std::unexpected(address.error()); }
   auto credentials = s3::CredentialSource::open(settings, environment, report);

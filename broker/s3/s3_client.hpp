@@ -9,12 +9,13 @@
 #include "broker/runtime/log.hpp"
 #include "broker/s3/bucket_settings.hpp"
 #include "storage/bucket/object_store.hpp"
+#include "values/input_error.hpp"
 #include "values/source.hpp"
 
 namespace weir::broker {
 
 /// Makes no request, and reads the environment only now. The error names the bad setting or file.
-[[nodiscard]] std::expected<std::shared_ptr<storage::ObjectStore>, std::string> open_bucket(
+[[nodiscard]] std::expected<std::shared_ptr<storage::ObjectStore>, values::InputError> open_bucket(
     const BucketSettings& settings, const values::Environment& environment = values::process_environment,
     const RenewalReport& report = {});
 /// `log` outlives the bucket.

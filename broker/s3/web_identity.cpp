@@ -25,8 +25,8 @@ struct Role {
 };
 
 /// The token goes to AWS by default only if the bucket is there.
-std::expected<values::Url, std::string> locate_sts(const BucketSettings& settings,
-                                                   const values::Environment& environment) {
+std::expected<values::Url, values::InputError> locate_sts(const BucketSettings& settings,
+                                                          const values::Environment& environment) {
   for (const std::string name : {"AWS_ENDPOINT_URL_STS", "AWS_ENDPOINT_URL"}) {
     const std::string given = aws_variable(environment, name);
     if (given.empty()) { continue; }
@@ -43,7 +43,7 @@ std::expected<values::Url, std::string> locate_sts(const BucketSettings& setting
   return values::parse_url("https://sts." + bucket->region + aws_domain(bucket->region));
 }
 
-std::expected<std::string, std::string> read_identity_token(const std::string& file) {
+std::expected<std::string, values::InputError> read_identity_token(const std::string& file) {
   const auto text = read_secret_file(file);
   if (!text) { return std::unexpected(std::string(kIdentityFileVariable) + ": " + text.error()); }
   const std::string_view token = values::bare(*text);
@@ -63,7 +63,7 @@ std::string sts_refusal(unsigned status, std::string_view document) {
 std::expected<IssuedKey, std::string> assume_role(const Role& role, const std::stop_token& stop) {
   // The platform rotates the token.
   const auto token = read_identity_token(role.token_file);
-  if (!token) { return std::unexpected(token.error()); }
+  if (!token) { return std::unexpected(token.error().text); }
   const auto failed = [&role](const std::string& why) {
     return std::unexpected("web identity at " + role.server.authority + " has failed: " + why);
   };
@@ -84,8 +84,8 @@ std::expected<IssuedKey, std::string> assume_role(const Role& role, const std::s
 
 }  // namespace
 
-std::expected<KeyIssuer, std::string> web_identity(const BucketSettings& settings,
-                                                   const values::Environment& environment) {
+std::expected<KeyIssuer, values::InputError> web_identity(const BucketSettings& settings,
+                                                          const values::Environment& environment) {
   const std::string arn = aws_variable(environment, "AWS_ROLE_ARN");
   if (arn.empty()) { return std::unexpected(std::string(kIdentityFileVariable) + " needs AWS_ROLE_ARN"); }
   const std::string file = aws_variable(environment, kIdentityFileVariable);

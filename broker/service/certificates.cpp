@@ -24,7 +24,7 @@ Certificates::Certificates(CertificateFiles files, const Log* log)
           {.name = kClientsCertificate, .file = files.certificate, .watched = {files.certificate, files.key}}, log),
       files_(std::move(files)) {}
 
-std::expected<Certificates::Candidate, std::string> Certificates::load() {
+std::expected<Certificates::Candidate, values::InputError> Certificates::load() {
   auto clients = tls::server_context(files_.certificate, files_.key);
   if (!clients) { return std::unexpected(std::move(clients.error())); }
   const Encryption loaded{.clients = *std::move(clients), .members = members_context(files_.certificate)};

@@ -6,6 +6,7 @@
 
 #include "broker/runtime/reloaded_credential.hpp"
 #include "tls/context.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -33,7 +34,7 @@ class Certificates final : public ReloadedCredential {
   [[nodiscard]] bool is_for(const std::string& host) const;
 
  private:
-  [[nodiscard]] std::expected<Candidate, std::string> load() override;
+  [[nodiscard]] std::expected<Candidate, values::InputError> load() override;
 
   const CertificateFiles files_;
   Encryption encryption_;

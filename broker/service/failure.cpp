@@ -1,8 +1,5 @@
 #include "broker/service/failure.hpp"
 
-#include <algorithm>
-#include <array>
-
 #include "broker/core/state/query/same_content.hpp"
 #include "broker/runtime/time_text.hpp"
 
@@ -36,21 +33,14 @@ Failure reused_id_failure(const wire::Refused& refused) {
   return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
 }
 
-/// Parsers return only a text, in which they word a field's limit in one of these ways.
-bool names_limit(std::string_view detail) {
-  constexpr auto kLimitWordings =
-      std::to_array<std::string_view>({" at most ", " must have 1 to ", " longer than ", " too many "});
-  // The texts of other faults in JSON quote the payload, which must not reach the log.
-  if (detail.contains("not JSON")) { return detail.ends_with(": too deep"); }
-  return std::ranges::any_of(kLimitWordings, [detail](std::string_view wording) { return detail.contains(wording); });
-}
-
 }  // namespace
 
-Failure bad_request(std::string detail) {
-  Failure failure{FailureKind::bad_request, std::move(detail)};
-  if (names_limit(failure.detail)) { failure.limit = Limit::request_field; }
-  return failure;
+Failure bad_request(values::InputError error) {
+  return {.kind = FailureKind::bad_request,
+          .detail = std::move(error.text),
+          .limit = error.reason == values::Reason::field_limit ? std::optional(Limit::request_field) : std::nullopt,
+          .reason = error.reason,
+          .unknown_name = std::move(error.unknown_name)};
 }
 
 Failure too_large(std::string detail) {
@@ -179,7 +169,9 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
     case Kind::old_epoch:
     case Kind::unknown_producer:
     case Kind::conflict:
-      return {FailureKind::conflict, detail_or("the settings of the topic or group do not allow this")};
+      return {.kind = FailureKind::conflict,
+              .detail = detail_or("the settings of the topic or group do not allow this"),
+              .reason = refused.reason};
     case Kind::no_transaction:
     case Kind::transaction_busy:
     case Kind::maybe_late:
@@ -199,7 +191,7 @@ Failure failure_of(const wire::Refused& refused, Retry retry) {
     case Kind::malformed:
       break;
   }
-  return bad_request(detail_or("the leader could not read the request"));
+  return bad_request({refused.reason, detail_or("the leader could not read the request")});
 }
 
 Failure failure_of(ReadError error) {

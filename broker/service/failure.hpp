@@ -13,6 +13,7 @@
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/runtime/limit_log.hpp"
+#include "values/input_error.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
@@ -73,6 +74,8 @@ struct Failure {
   std::optional<std::uint32_t> retry_after_ms = std::nullopt;
   std::vector<Fact> facts = {};
   std::optional<Limit> limit = std::nullopt;  ///< the cause, which whoever sends the refusal reports
+  values::Reason reason = values::Reason::none;
+  std::string unknown_name = {};  ///< of an unknown parameter or member
 
   [[nodiscard]] Failure&& with(std::string_view name, Fact::Value value) && {
     facts.push_back({name, std::move(value)});
@@ -96,10 +99,10 @@ struct Failure {
 /// The result of a check that a request must pass.
 using Decision = std::expected<void, Failure>;
 
-[[nodiscard]] Failure bad_request(std::string detail);
+[[nodiscard]] Failure bad_request(values::InputError error);
 /// bad_request(), as the result of a parser.
-[[nodiscard]] inline std::unexpected<Failure> refuse(std::string detail) {
-  return std::unexpected(bad_request(std::move(detail)));
+[[nodiscard]] inline std::unexpected<Failure> refuse(values::InputError error) {
+  return std::unexpected(bad_request(std::move(error)));
 }
 [[nodiscard]] Failure too_large(std::string detail);
 [[nodiscard]] Failure unsupported_format(std::string detail);

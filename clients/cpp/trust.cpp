@@ -10,7 +10,7 @@ namespace weir::client {
 struct Trust::State {
   std::string ca_file;
   std::once_flag once;
-  std::expected<tls::SharedContext, std::string> context;  // valid after `once`
+  std::expected<tls::SharedContext, values::InputError> context;  // valid after `once`
 };
 
 Trust::Trust(std::string ca_file) : state_(std::make_shared<State>()) {
@@ -23,7 +23,8 @@ Trust::Trust(tls::SharedContext context) : state_(std::make_shared<State>()) {
 
 std::expected<tls::SharedContext, std::string> Trust::context() const {
   std::call_once(state_->once, [this] { state_->context = tls::client_context(state_->ca_file); });
-  return state_->context;
+  if (!state_->context) { return std::unexpected(state_->context.error().text); }
+  return *state_->context;
 }
 
 }  // namespace weir::client

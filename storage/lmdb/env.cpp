@@ -97,7 +97,10 @@ Errc errc_of(int code) {
 
 std::unexpected<Error> failure(const std::string& path, const char* action, int code) {
   const char* const why = code == kUnreadable ? kUnreadableText : mdb_strerror(code);
-  return std::unexpected(Error{errc_of(code), path + ": cannot " + action + ": " + why});
+  return std::unexpected(Error{.code = errc_of(code),
+                               .text = path + ": cannot " + action + ": " + why,
+                               .path = path,
+                               .is_failed_read = code == kUnreadable});
 }
 
 /// Makes a call to LMDB, which may read any page of the file.

@@ -117,7 +117,7 @@ class Walk {
   };
 
   [[nodiscard]] std::unexpected<Error> damaged(const std::string& problem) const {
-    return std::unexpected(Error{Errc::damaged, path_ + ": " + problem});
+    return std::unexpected(Error{.code = Errc::damaged, .text = path_ + ": " + problem, .path = path_});
   }
   std::expected<Meta, Error> read_meta(std::uint64_t number);
   Done pick_meta();

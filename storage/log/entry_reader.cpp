@@ -75,11 +75,11 @@ std::expected<ChunkView, Error> verify(const Row& row, const std::string& path, 
   auto chunk = ChunkView::verify(row.value);
   const std::string at = path + ": at index " + std::to_string(index_of_key(row.key).value) + ": ";
   if (!chunk) {
-    return std::unexpected(Error{chunk.error().code,
-                                 at + chunk.error().text + "; the node must stop, and its next start says what to do"});
+    return in_file(path, {chunk.error().code,
+                          at + chunk.error().text + "; the node must stop, and its next start says what to do"});
   }
   if (chunk->header().segment_id != segment_id || chunk->header().first_index != index_of_key(row.key)) {
-    return std::unexpected(Error{Errc::damaged, at + "the chunk belongs to another place"});
+    return in_file(path, {Errc::damaged, at + "the chunk belongs to another place"});
   }
   return chunk;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/file.hpp"
 #include "storage/random_id.hpp"
 
 namespace weir::storage {
@@ -26,11 +27,11 @@ std::vector<const raft::Entry*> pointers_to(const std::vector<raft::Entry>& entr
 std::expected<ChunkView, Error> chunk_in(const std::optional<Row>& row, const std::string& path, raft::Index index) {
   const std::string at = path + ": at index " + std::to_string(index.value) + ": ";
   if (!row || index_of_key(row->key) == raft::Index{0}) {
-    return std::unexpected(Error{Errc::damaged, at + "a chunk is gone"});
+    return in_file(path, {Errc::damaged, at + "a chunk is gone"});
   }
   auto chunk = ChunkView::verify(row->value);
-  if (!chunk) { return std::unexpected(Error{chunk.error().code, at + chunk.error().text}); }
-  if (chunk->last_index() < index) { return std::unexpected(Error{Errc::damaged, at + "a chunk is gone"}); }
+  if (!chunk) { return in_file(path, {chunk.error().code, at + chunk.error().text}); }
+  if (chunk->last_index() < index) { return in_file(path, {Errc::damaged, at + "a chunk is gone"}); }
   return chunk;
 }
 

@@ -194,9 +194,10 @@ std::expected<void, Error> remove_left_over_files(const std::string& generation,
     if (is_segment) {
       const auto highest = highest_sequence(path);
       if (!highest) {
-        return in_file(
-            path, {highest.error().code, "is not listed in state.mdb and cannot be read (" + highest.error().text +
-                                             "); if you did not put an older state.mdb in place, remove this file"});
+        Error error = highest.error();
+        error.text = "is not listed in state.mdb and cannot be read (" + error.text +
+                     "); if you did not put an older state.mdb in place, remove this file";
+        return in_file(path, std::move(error));
       }
       if (*highest > highest_sequence_known) {
         return in_file(generation + "/state.mdb",

@@ -23,19 +23,19 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using Flags = std::map<std::string, std::string, std::less<>>;
 
-std::expected<LoadedConfig, std::string> load_with(Flags flags) {
+std::expected<LoadedConfig, values::InputError> load_with(Flags flags) {
   return load_config({.flags = std::move(flags),
                       .environment = [](const std::string& /*name*/) { return std::optional<std::string>(); }});
 }
 
 std::string refusal_of(const Flags& flags) {
   const auto loaded = load_with(flags);
-  return loaded ? "(none)" : loaded.error();
+  return loaded ? "(none)" : loaded.error().text;
 }
 
 std::string http_address_of(const Flags& flags) {
   const auto loaded = load_with(flags);
-  return loaded ? loaded->config.node.http_address : loaded.error();
+  return loaded ? loaded->config.node.http_address : loaded.error().text;
 }
 
 /// The file of an admin's token, for as long as the test runs.

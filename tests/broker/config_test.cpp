@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using Texts = std::map<std::string, std::string, std::less<>>;
 
-std::expected<LoadedConfig, std::string> load(Texts flags, Texts environment = {}) {
+std::expected<LoadedConfig, values::InputError> load(Texts flags, Texts environment = {}) {
   return load_config({.flags = std::move(flags), .environment = [environment](const std::string& name) {
                         const auto found = environment.find(name);
                         return found == environment.end() ? std::nullopt : std::optional(found->second);
@@ -33,7 +33,7 @@ std::expected<LoadedConfig, std::string> load(Texts flags, Texts environment = {
 
 std::string error_of(Texts flags, Texts environment = {}) {
   const auto loaded = load(std::move(flags), std::move(environment));
-  return loaded ? "(no error)" : loaded.error();
+  return loaded ? "(no error)" : loaded.error().text;
 }
 
 EffectiveSetting effective(const LoadedConfig& loaded, const std::string& key) {
@@ -481,7 +481,7 @@ TEST(ConfigRetention, SaysWhatItTakes) {
   for (const auto* wrong : {"7", "0d", "-1h", "1mo", "", "99999999999d"}) {
     const auto loaded = load({{"retention-age", wrong}});
     ASSERT_FALSE(loaded) << wrong;
-    EXPECT_NE(loaded.error().find("such as 30s, 90m, 12h or 7d"), std::string::npos) << loaded.error();
+    EXPECT_NE(loaded.error().text.find("such as 30s, 90m, 12h or 7d"), std::string::npos) << loaded.error();
   }
 }
 

@@ -65,13 +65,13 @@ TEST(JsonCheck, Fault95RefusesDuplicateNamesAtAnyDepth) {
        {R"({"a":1,"a":2})", R"({"a":1,"\u0061":2})", R"([{"b":{"x":1,"y":{},"x":1}}])", R"({"":1,"":1})"}) {
     const auto checked = check_json(text, 64);
     ASSERT_FALSE(checked) << text;
-    EXPECT_TRUE(checked.error().contains("twice")) << checked.error();
+    EXPECT_TRUE(checked.error().text.contains("twice")) << checked.error();
   }
   EXPECT_TRUE(check_json(R"({"a":{"b":1},"b":{"a":1},"c":[{"a":1},{"a":1}]})", 64));
 }
 
 TEST(JsonCheck, SaysWhere) {
-  EXPECT_TRUE(check_json(R"({"a":tru})", 64).error().contains("byte")) << check_json(R"({"a":tru})", 64).error();
+  EXPECT_TRUE(check_json(R"({"a":tru})", 64).error().text.contains("byte")) << check_json(R"({"a":tru})", 64).error();
 }
 
 TEST(JsonText, Fault114StringsCannotLeaveTheirQuotes) {

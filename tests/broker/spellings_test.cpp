@@ -50,8 +50,8 @@ const Setting& setting_of(std::string_view key) {
   return *std::ranges::find(settings(), key, &Setting::key);
 }
 
-Read shown(std::string_view key, const std::expected<LoadedConfig, std::string>& loaded) {
-  if (!loaded) { return {.value = {}, .error = loaded.error()}; }
+Read shown(std::string_view key, const std::expected<LoadedConfig, values::InputError>& loaded) {
+  if (!loaded) { return {.value = {}, .error = loaded.error().text}; }
   return {.value = std::ranges::find(loaded->settings, key, &EffectiveSetting::key)->value, .error = {}};
 }
 

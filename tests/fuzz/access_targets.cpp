@@ -146,7 +146,7 @@ void run_member_secret(std::string_view bytes) {
   if (proof) { return; }
   std::istringstream words{std::string(bytes)};
   for (std::string word; words >> word;) {
-    promise(word.size() < kSecretBytesMin || !proof.error().contains(word), "an error repeats no secret");
+    promise(word.size() < kSecretBytesMin || !proof.error().text.contains(word), "an error repeats no secret");
   }
 }
 

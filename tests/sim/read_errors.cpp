@@ -112,7 +112,7 @@ void ReadErrors::supervise(SimNode& node) {
   Machine& machine = machines_[node.place()];
   const broker::NodeStatus status = node.node().status();
   if (status.phase == broker::Phase::failed) {
-    if (!storage::is_failed_read(status.why)) { fail(node.name() + " stops: " + status.why); }
+    if (!status.why.contains(storage::kUnreadableText)) { fail(node.name() + " stops: " + status.why); }
     node.crash();
     return read_again(node, 1);
   }
@@ -121,7 +121,7 @@ void ReadErrors::supervise(SimNode& node) {
     node.disk().fail_reads();
     const bool scrubs = dice_.chance(1, 5);
     if (scrubs) {
-      node.later(0, [&node] { node.node().stop_damaged(storage::kUnreadableText); });
+      node.later(0, [&node] { node.node().stop_damaged({storage::Errc::damaged, storage::kUnreadableText}); });
     }
   } else {
     node.disk().heal_reads();

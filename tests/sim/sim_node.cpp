@@ -78,8 +78,8 @@ broker::NodeEvents SimNode::events() {
                 if (changed != nullptr && changed->role == raft::Role::leader) { world_.on_leader(*this); }
               },
           .damaged =
-              [this](const std::string& text) {
-                if (world_.with_damaged_pack != this) { raise_alarm(text); }
+              [this](const storage::Error& error) {
+                if (world_.with_damaged_pack != this) { raise_alarm(error.text); }
               },
           .phase =
               [this](broker::Phase phase, const std::string& why) {

@@ -102,7 +102,7 @@ TEST_F(LmdbRejoin, OnceItIsWholeAgainWhatWasDamagedGoes) {
 
 TEST_F(LmdbRejoin, OneThatWasCondemnedWhileItRanIsNotOpenedAgain) {
   must_open(data_).reset();
-  ASSERT_TRUE(condemn_folder(data_, "a bit has rotted").has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "a bit has rotted"}).has_value());
   EXPECT_THAT(files_like(data_, "segment-", ".seal"), IsEmpty());
   const auto refused = open(false);
   ASSERT_FALSE(refused.has_value());
@@ -116,7 +116,7 @@ TEST_F(LmdbRejoin, OneThatWasCondemnedWhileItRanIsNotOpenedAgain) {
 }
 
 TEST_F(LmdbRejoin, DataThatWasGivenUpForRoomGoesBeforeTheNextGenerationIsMade) {
-  ASSERT_TRUE(condemn_folder(data_, "no room", OldData::deleted).has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "no room"}, OldData::deleted).has_value());
   ASSERT_FALSE(open(false).has_value());
   EXPECT_THAT(files_like(data_, "segment-", ".mdb"), testing::Not(IsEmpty())) << "a node that cannot rejoin keeps it";
   write_file(data_ + "/gen-000002", "in the way of the next generation");
@@ -137,14 +137,14 @@ TEST_F(LmdbRejoin, DataThatWasGivenUpForRoomGoesBeforeTheNextGenerationIsMade) {
 TEST_F(LmdbRejoin, DamagedDataStaysEvenIfItsSuccessorIsGivenUpForRoom) {
   damage();
   open()->reset();
-  ASSERT_TRUE(condemn_folder(data_, "no room", OldData::deleted).has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "no room"}, OldData::deleted).has_value());
   ASSERT_TRUE(open().has_value());
   EXPECT_FALSE(std::filesystem::is_empty(data_ + "/gen-000001"));
   EXPECT_FALSE(has("gen-000002"));
 }
 
 TEST_F(LmdbRejoin, OnceTheMarkIsRemovedItIsLookedAtAgain) {
-  ASSERT_TRUE(condemn_folder(data_, "so it seemed").has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "so it seemed"}).has_value());
   std::filesystem::remove(data_ + "/DAMAGED");
   const auto store = open();
   ASSERT_TRUE(store.has_value());
@@ -166,7 +166,7 @@ TEST_F(LmdbRejoin, TheFirstThatWasDamagedIsKeptWhateverBecomesOfTheNext) {
 TEST_F(LmdbRejoin, CutShortAnywhereItIsGoneOnWith) {
   damage();
   // As a crash leaves it: condemned, the next generation half made.
-  ASSERT_TRUE(condemn_folder(data_, "rot").has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "rot"}).has_value());
   std::filesystem::create_directory(data_ + "/gen-000002");
   write_file(data_ + "/gen-000002/begun.mdb", "half");
   write_file(data_ + "/DAMAGED.new", "half");

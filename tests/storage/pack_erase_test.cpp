@@ -150,7 +150,7 @@ TEST_F(LmdbErase, AHalfReceivedSnapshotGoesOnceItIsOfNoUse) {
 
 TEST_F(LmdbErase, DamagedDataStaysUntilTheNodeHasCaughtUp) {
   store_.reset();
-  ASSERT_TRUE(condemn_folder(data_, "as asked for").has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "as asked for"}).has_value());
   store_ = open(data_);
   EXPECT_TRUE(waits(*store_));
   EXPECT_THAT(files_with(data_, entry_marker(2)), Not(IsEmpty()));

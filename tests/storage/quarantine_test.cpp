@@ -34,6 +34,9 @@ class Quarantined : public testing::Test {
     EXPECT_EQ(store.identity().incarnation, incarnation_);
     EXPECT_EQ(store.read(raft::Index{2}, raft::Index{9}, SIZE_MAX).value(), entries(2, 9, 1, 3'000));
   }
+  [[nodiscard]] Error garbled_read_error() const {
+    return {.code = Errc::damaged, .text = "xyzzy", .path = log_, .is_failed_read = true};
+  }
   [[nodiscard]] bool has(const std::string& name) const { return std::filesystem::exists(data_ + "/" + name); }
 
   TempFolder folder_{Medium::memory};
@@ -51,7 +54,30 @@ TEST_F(Quarantined, AReadErrorThatPassesSetsNothingAside) {
 }
 
 TEST_F(Quarantined, WrongBytesAreEvidenceAtOnce) {
-  EXPECT_EQ(has_passed(data_, log_ + ": does not match its checksum"), false);
+  EXPECT_EQ(has_passed(data_, {.code = Errc::damaged, .text = log_ + ": " + kUnreadableText, .path = log_}), false);
+}
+
+TEST_F(Quarantined, AFailedReadIsRepeatedWhateverItsTextSays) {
+  EXPECT_EQ(has_passed(data_, garbled_read_error(), {}), true);
+  const UnreadableBytes unreadable(log_, 0, 1);
+  EXPECT_EQ(has_passed(data_, garbled_read_error(), {}), false);
+}
+
+TEST_F(Quarantined, ACopyIsRefutableByItsFileAndNotByItsText) {
+  ASSERT_TRUE(condemn_folder(data_, garbled_read_error()).has_value());
+  EXPECT_TRUE(DataFolder::open(data_).value().damage().value().is_refutable());
+  ASSERT_TRUE(std::filesystem::remove(data_ + "/DAMAGED"));
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, log_ + ": differs from the majority's"}).has_value());
+  EXPECT_FALSE(DataFolder::open(data_).value().damage().value().is_refutable());
+}
+
+TEST_F(Quarantined, TheMarkOfAnEarlierReleaseNamesItsFileInTheText) {
+  const std::string why = log_ + ": " + kUnreadableText;
+  write_file(data_ + "/DAMAGED", "gen-000001\ngen-000001\n" + why + "\n");
+  const Damage damage = DataFolder::open(data_).value().damage().value();
+  EXPECT_EQ(data_ + "/" + damage.file, log_);
+  EXPECT_EQ(damage.why, why);
+  expect_own_data(*must_open(data_));
 }
 
 TEST_F(Quarantined, ACopyIsTakenBackOnceItCanBeRead) {
@@ -59,7 +85,7 @@ TEST_F(Quarantined, ACopyIsTakenBackOnceItCanBeRead) {
   ASSERT_TRUE(damage.is_refutable());
   {
     const UnreadableBytes unreadable(log_, 0, 1);
-    EXPECT_TRUE(is_failed_read(verify_quarantined(data_, damage, "n1").error().text));
+    EXPECT_TRUE(verify_quarantined(data_, damage, "n1").error().is_failed_read);
   }
   ASSERT_TRUE(verify_quarantined(data_, damage, "n1").has_value());
   ASSERT_EQ(take_back_quarantined(data_), true);
@@ -88,7 +114,7 @@ TEST_F(Quarantined, ANodeThatHasJoinedAgainDoesNotGoBack) {
 }
 
 TEST_F(Quarantined, ACopyThatWasSetAsideForItsContentIsNotTakenBack) {
-  ASSERT_TRUE(condemn_folder(data_, "this data folder is an older copy").has_value());
+  ASSERT_TRUE(condemn_folder(data_, {Errc::damaged, "this data folder is an older copy"}).has_value());
   EXPECT_FALSE(open_member().value()->loss().value().is_refutable());
   EXPECT_EQ(take_back_quarantined(data_), false);
 }
@@ -104,7 +130,7 @@ TEST_F(Quarantined, AFailedReadDeletesNoSecondGeneration) {
 }
 
 TEST_F(Quarantined, ALoneNodeVerifiesItsDataAgainAtEachStart) {
-  ASSERT_TRUE(condemn_folder(data_, log_ + ": " + kUnreadableText).has_value());
+  ASSERT_TRUE(condemn_folder(data_, garbled_read_error()).has_value());
   {
     const UnreadableBytes unreadable(log_, 0, 1);
     EXPECT_EQ(open_lmdb(data_).error().code, Errc::damaged);
@@ -126,7 +152,7 @@ TEST_F(Quarantined, BothCopiesAreListedWithTheirEnds) {
   ASSERT_EQ(copies.size(), 2U);
   EXPECT_EQ(copies[0].end.value().index, raft::Index{1});
   EXPECT_EQ(copies[1].end.value().index, raft::Index{9});
-  EXPECT_TRUE(is_failed_read(copies[1].why_set_aside));
+  EXPECT_THAT(copies[1].why_set_aside, testing::HasSubstr(kUnreadableText));
 }
 
 TEST(DiskErrors, AreNoMistakesOfTheSetup) {

@@ -219,15 +219,15 @@ TEST_F(SharedSecrets, FilesAreReadAsPeopleWriteThem) {
 
 TEST_F(SharedSecrets, ABadFileIsRefusedAndNotRepeated) {
   const std::string good = kOldSecret + "\n" + kNewSecret + "\n";
-  const auto why = [this](const std::string& text) { return read_member_secrets(file("secret", text)).error(); };
+  const auto why = [this](const std::string& text) { return read_member_secrets(file("secret", text)).error().text; };
   EXPECT_THAT(why("abcdabcdabcd"), AllOf(HasSubstr("line 1 holds 6 bytes"), Not(HasSubstr("abcd"))));
   EXPECT_THAT(why(kOldSecret + "\nnot a secret!"), AllOf(HasSubstr("line 2 is neither"), Not(HasSubstr("not a"))));
   EXPECT_THAT(why(std::string(63, 'a')), HasSubstr("line 1 is neither")) << "a digit is missing";
   EXPECT_THAT(why(good + kOldSecret), HasSubstr("line 3 is one secret too many"));
   EXPECT_THAT(why("# none\n"), HasSubstr("holds no secret; make one with: weir secret create FILE"));
   EXPECT_THAT(why(std::string(5000, 'a')), HasSubstr("too large"));
-  EXPECT_THAT(read_member_secrets(folder_).error(), HasSubstr("is a folder"));
-  EXPECT_THAT(read_member_secrets(folder_ / "none").error(), HasSubstr("No such file"));
+  EXPECT_THAT(read_member_secrets(folder_).error().text, HasSubstr("is a folder"));
+  EXPECT_THAT(read_member_secrets(folder_ / "none").error().text, HasSubstr("No such file"));
 }
 
 class Certificates : public MemberProofs {};
@@ -290,10 +290,10 @@ TEST_F(Certificates, FilesThatDoNotBelongTogetherAreRefusedAtTheStart) {
   files.node = "n2";
   EXPECT_THAT(read(files)->report().defect, IsEmpty());
   files.secret = file("secret", kOldSecret);
-  EXPECT_THAT(read_member_proof(files).error(), HasSubstr("name the files of one of them"));
+  EXPECT_THAT(read_member_proof(files).error().text, HasSubstr("name the files of one of them"));
   files.secret.clear();
   files.authority.clear();
-  EXPECT_THAT(read_member_proof(files).error(), HasSubstr("members need three files"));
+  EXPECT_THAT(read_member_proof(files).error().text, HasSubstr("members need three files"));
 }
 
 TEST_F(MemberProofs, WithoutFilesThereIsNone) {

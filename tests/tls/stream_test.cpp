@@ -370,18 +370,18 @@ TEST_F(TlsStream, AKeyWithAPassphraseIsRefusedWithoutAsking) {
   EVP_PKEY_free(key);
   BIO_free(out);
   BIO_free(in);
-  EXPECT_THAT(server_context(file("cert.pem", pair.certificate), locked).error(), HasSubstr("has a passphrase"));
+  EXPECT_THAT(server_context(file("cert.pem", pair.certificate), locked).error().text, HasSubstr("has a passphrase"));
 }
 
 TEST_F(TlsStream, FilesThatCannotBeUsedAreNamed) {
   const KeyPair one = authority_.issue({"localhost"});
   const std::string certificate = file("cert.pem", one.certificate);
-  EXPECT_THAT(server_context(folder_ / "none.pem", certificate).error(), HasSubstr("No such file"));
-  EXPECT_THAT(server_context(certificate, file("key.pem", authority_.issue({"localhost"}).key)).error(),
+  EXPECT_THAT(server_context(folder_ / "none.pem", certificate).error().text, HasSubstr("No such file"));
+  EXPECT_THAT(server_context(certificate, file("key.pem", authority_.issue({"localhost"}).key)).error().text,
               HasSubstr("key values mismatch"));
-  EXPECT_THAT(server_context(file("text.pem", "hello"), certificate).error(),
+  EXPECT_THAT(server_context(file("text.pem", "hello"), certificate).error().text,
               HasSubstr("text.pem holds no certificate"));
-  EXPECT_THAT(client_context(file("text.pem", "hello")).error(), HasSubstr("text.pem holds no certificate"));
+  EXPECT_THAT(client_context(file("text.pem", "hello")).error().text, HasSubstr("text.pem holds no certificate"));
 }
 
 }  // namespace

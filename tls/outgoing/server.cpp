@@ -34,12 +34,14 @@ std::optional<Proxy> proxy_at(std::string url) {
   return Proxy{.address = parsed->server, .authorization = std::move(authorization)};
 }
 
-std::expected<std::optional<Proxy>, std::string> proxy_in_file(const std::string& path) {
+std::expected<std::optional<Proxy>, values::InputError> proxy_in_file(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
   std::array<char, kProxyFileBytesMax> bytes{};
   in.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   if (!in.is_open() || in.bad()) {
-    return std::unexpected("must name a file that can be read: " + std::generic_category().message(errno));
+    const int code = errno;
+    return std::unexpected(values::InputError(
+        values::reason_of_errno(code), "must name a file that can be read: " + std::generic_category().message(code)));
   }
   const auto text = values::as_utf8({bytes.data(), static_cast<std::size_t>(in.gcount())});
   auto proxy = text && in.eof() ? proxy_at(std::string(values::bare(*text))) : std::nullopt;
@@ -49,7 +51,7 @@ std::expected<std::optional<Proxy>, std::string> proxy_in_file(const std::string
 
 }  // namespace
 
-std::expected<std::optional<Proxy>, std::string> read_proxy(std::string_view setting) {
+std::expected<std::optional<Proxy>, values::InputError> read_proxy(std::string_view setting) {
   if (setting.empty()) { return std::optional<Proxy>(); }
   const std::string_view text = values::bare(setting);
   if (text.starts_with(kProxyFileScheme)) { return proxy_in_file(std::string(text.substr(kProxyFileScheme.size()))); }

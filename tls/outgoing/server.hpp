@@ -8,6 +8,7 @@
 
 #include "tls/context.hpp"
 #include "values/address.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::outgoing {
 
@@ -19,7 +20,7 @@ struct Proxy {
 /// Reads a setting: `http://HOST:PORT`, or `file:PATH` for a file with such a URL. Only there it may have a user and a
 /// password, so that no process list shows them. An empty text means no proxy. The error continues the name of the
 /// setting, and never repeats the URL.
-[[nodiscard]] std::expected<std::optional<Proxy>, std::string> read_proxy(std::string_view setting);
+[[nodiscard]] std::expected<std::optional<Proxy>, values::InputError> read_proxy(std::string_view setting);
 
 struct Server {
   values::Address address;

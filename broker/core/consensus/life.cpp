@@ -9,7 +9,7 @@ void Life::enter(Phase phase, std::string why) {
 }
 
 void Life::fail(const storage::Error& error) {
-  if (error.code == storage::Errc::damaged && !has_failed() && events_.damaged) { events_.damaged(error.text); }
+  if (error.code == storage::Errc::damaged && !has_failed() && events_.damaged) { events_.damaged(error); }
   fail(error.text);
 }
 

@@ -25,7 +25,7 @@ namespace weir::broker {
 struct NodeEvents {
   std::function<void(const raft::Event&)> raft;
   /// This node's data, on disk or in memory, is wrong and can no longer be used. The node stops and reports that next.
-  std::function<void(const std::string&)> damaged = {};
+  std::function<void(const storage::Error&)> damaged = {};
   /// The leader has allowed this node to delete its data and to join again, empty. The node stops and reports that
   /// next. Without this callback, it never asks.
   std::function<void(const std::string&)> resync = {};

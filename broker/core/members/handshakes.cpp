@@ -6,7 +6,6 @@
 #include "broker/core/members/copy_checks.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/members/peer_advice.hpp"
-#include "broker/core/members/quarantine.hpp"
 
 namespace weir::broker {
 namespace {
@@ -32,11 +31,11 @@ namespace {
       std::ranges::count_if(peers, [hello](const auto& each) { return (each.second.*hello).has_value(); }));
 }
 
-[[nodiscard]] std::optional<std::string> why_no_member(const PeerTable& peers, const LocalView& local,
-                                                       const wire::Hello& hello) {
+[[nodiscard]] std::optional<HelloDecision> refuse_non_member(const PeerTable& peers, const LocalView& local,
+                                                             const wire::Hello& hello) {
   const raft::NodeId node = wire::node_id(hello.node);
   const wire::Member* member = local.members.find(node);
-  std::string no_member = "'" + hello.node + "' is no member here";
+  HelloDecision no_member{.refusal = "'" + hello.node + "' is no member here"};
   if (hello.cluster_id.empty()) {
     // An empty node may wait here to be added, or to found the cluster.
     const bool may_wait = local.members.are_known() ? count_rows(peers, &PeerRow::hello) < kStrangersMax
@@ -47,7 +46,7 @@ namespace {
   if (local.leader == raft::kNobody || local.leader == node) { return std::nullopt; }
   if (member == nullptr) { return no_member; }
   if (member->incarnation == hello.incarnation) { return std::nullopt; }
-  return "'" + hello.node + "' " + std::string(kOtherFolderRefusal) + "; it must be removed and admitted anew";
+  return HelloDecision{.refusal = other_incarnation_text(hello.node), .reason = values::Reason::other_incarnation};
 }
 
 /// The node was removed, or its admission was lost. It can be added again with the data that it has.
@@ -77,9 +76,9 @@ void remember_stranger(PeerTable& peers, const wire::Hello& hello) {
 
 HelloDecision on_callee(PeerTable& peers, const LocalView& local, const wire::Hello& callee) {
   if (auto why = why_incompatible(local, callee)) { return {.refusal = *std::move(why)}; }
-  if (auto why = why_no_member(peers, local, callee)) {
+  if (auto refusal = refuse_non_member(peers, local, callee)) {
     remember_stranger(peers, callee);
-    return {.refusal = *std::move(why)};
+    return *std::move(refusal);
   }
   const auto known = peers.find(wire::node_id(callee.node));
   return known == peers.end() ? HelloDecision{} : check_data(known->second, local, callee);
@@ -104,7 +103,8 @@ PeerEffects on_refusal(PeerTable& peers, const LocalView& local, raft::NodeId by
                          welcome.hello.cluster_id == local.self.cluster_id();
   // Whoever else responds at one of a member's addresses cannot take back what the member has said.
   if (!is_member && row_of(peers, by).forbids_vote()) { return {}; }
-  peers[by].refusal = PeerRow::Refusal{.why = welcome.refusal, .forbids_vote = is_member && welcome.older_copy};
+  peers[by].refusal = PeerRow::Refusal{
+      .why = welcome.refusal, .forbids_vote = is_member && welcome.older_copy, .reason = welcome.reason};
   // A member that lags may report an earlier decision about this directory. CONFIG here is later in that case.
   const bool is_replaced = is_member && local.has_log && !local.leads && welcome.replaced_at > local.config_index;
   return is_replaced ? PeerEffects{GiveUpData{}} : PeerEffects{};

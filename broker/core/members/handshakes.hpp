@@ -14,6 +14,7 @@ struct HelloDecision {
   std::string refusal = {};  ///< empty = accepted
   bool older_copy = false;
   raft::Index replaced_at = {};
+  values::Reason reason = values::Reason::none;
   PeerEffects effects = {};
 };
 

@@ -9,6 +9,11 @@ std::string older_copy_text(const std::string& name, const std::string& why) {
          "it does not start over, stop it, remove the folder and start it empty";
 }
 
+std::string other_incarnation_text(const std::string& name) {
+  return "'" + name +
+         "' comes with another data folder than the member of that name; it must be removed and admitted anew";
+}
+
 std::string late_hello_text(const std::string& name) {
   return "the hello of '" + name + "' may have waited during a pause; the next handshake decides";
 }

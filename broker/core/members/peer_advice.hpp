@@ -11,6 +11,7 @@ namespace weir::broker {
 
 // --- refusals
 [[nodiscard]] std::string older_copy_text(const std::string& name, const std::string& why);
+[[nodiscard]] std::string other_incarnation_text(const std::string& name);
 [[nodiscard]] std::string late_hello_text(const std::string& name);
 [[nodiscard]] std::string still_connected_text(const wire::Hello& member);
 [[nodiscard]] std::string runs_twice_text(const wire::Hello& member, const wire::Hello& caller);

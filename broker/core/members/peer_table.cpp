@@ -53,6 +53,12 @@ bool is_foreign(const PeerRow& row, const LocalView& local) {
   return row.hello && !row.hello->cluster_id.empty() && row.hello->cluster_id != local.self.cluster_id();
 }
 
+bool is_refused_as_other_incarnation(const PeerTable& peers, const LocalView& local) {
+  return local.leader == raft::kNobody && std::ranges::any_of(peers, [](const auto& each) {
+           return each.second.refusal && each.second.refusal->reason == values::Reason::other_incarnation;
+         });
+}
+
 const std::string* why_older_copy(const PeerTable& peers, const wire::Member& member) {
   const auto& copy = row_of(peers, member.node).older_copy;
   return copy && copy->incarnation == member.incarnation ? &copy->why : nullptr;

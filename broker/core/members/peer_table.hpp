@@ -50,6 +50,7 @@ struct PeerRow {
   struct Refusal {
     std::string why;
     bool forbids_vote = false;  ///< a member says that this node has less than it has acknowledged, or runs twice
+    values::Reason reason = values::Reason::none;
   };
 
   // --- the connection
@@ -115,6 +116,8 @@ void check_invariants(const PeerTable& peers);
 [[nodiscard]] bool is_foreign(const PeerRow& row, const LocalView& local);
 /// Why the data directory that CONFIG names for this member is an older copy; null if it is not.
 [[nodiscard]] const std::string* why_older_copy(const PeerTable& peers, const wire::Member& member);
+/// This node has no leader, and a peer that has one knows it by another data directory.
+[[nodiscard]] bool is_refused_as_other_incarnation(const PeerTable& peers, const LocalView& local);
 /// The connected peer is the incarnation that CONFIG names. Only that one may vote and counts.
 [[nodiscard]] bool is_current(const PeerTable& peers, const LocalView& local, raft::NodeId peer);
 /// Members that returned without the data that CONFIG names, or with an older copy of it.

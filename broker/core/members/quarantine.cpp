@@ -21,7 +21,7 @@ Quarantine::Step Quarantine::next(const NodeStatus& status, std::uint64_t now_us
 /// A leader that has seen the empty node may have put its incarnation into CONFIG, and then waits for an empty node.
 Quarantine::Step Quarantine::next_while_returning(const NodeStatus& status, std::uint64_t now_us) {
   if (status.leader && status.caught_up) { state_ = State::settled; }
-  if (status.leader || !status.contact.missing_because.contains(kOtherFolderRefusal)) { since_us_ = now_us; }
+  if (status.leader || !status.contact.is_other_incarnation) { since_us_ = now_us; }
   if (now_us - since_us_ < kPatienceUs) { return Step::none; }
   state_ = State::settled;
   return Step::set_aside;

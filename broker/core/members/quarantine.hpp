@@ -7,14 +7,10 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "broker/core/ports/status.hpp"
 
 namespace weir::broker {
-
-/// Part of the refusal by a member that has a leader, and whose CONFIG names another incarnation. All releases send it.
-inline constexpr std::string_view kOtherFolderRefusal = "comes with another data folder than the member of that name";
 
 class Quarantine {
  public:

@@ -33,7 +33,8 @@ wire::Welcome Roster::welcome(const wire::Hello& caller) {
   return {.hello = self_.hello(),
           .refusal = std::move(decision.refusal),
           .older_copy = decision.older_copy,
-          .replaced_at = decision.replaced_at};
+          .replaced_at = decision.replaced_at,
+          .reason = decision.reason};
 }
 
 void Roster::refused(raft::NodeId by, const wire::Welcome& welcome) {

@@ -59,16 +59,16 @@ constexpr std::string_view kOtherCharacter = "has a character other than letters
   return {};
 }
 
-[[nodiscard]] std::expected<void, std::string> check_size(std::string_view text, std::size_t level_count) {
+[[nodiscard]] std::expected<void, values::InputError> check_size(std::string_view text, std::size_t level_count) {
   if (text.empty()) { return std::unexpected("is empty"); }
-  if (text.size() > kTopicBytesMax) { return std::unexpected("is longer than 255 bytes"); }
+  if (text.size() > kTopicBytesMax) { return std::unexpected(values::over_limit("is longer than 255 bytes")); }
   if (level_count > kTopicLevelsMax) { return std::unexpected("has more than 16 levels"); }
   return {};
 }
 
 }  // namespace
 
-std::expected<void, std::string> check_topic(std::string_view name) {
+std::expected<void, values::InputError> check_topic(std::string_view name) {
   const auto level_count = static_cast<std::size_t>(std::ranges::count(name, '/')) + 1;
   if (auto sized = check_size(name, level_count); !sized) { return std::unexpected("the topic " + sized.error()); }
   if (name == "$sys" || name.starts_with("$sys/")) {
@@ -94,12 +94,12 @@ bool is_wide(std::string_view name) {
   return false;
 }
 
-std::expected<Pattern, std::string> Pattern::parse(std::string_view text) {
+std::expected<Pattern, values::InputError> Pattern::parse(std::string_view text) {
   if (auto checked = check_scripts(text); !checked) { return std::unexpected("the pattern " + checked.error()); }
   return parse_stored(text);
 }
 
-std::expected<Pattern, std::string> Pattern::parse_stored(std::string_view text) {
+std::expected<Pattern, values::InputError> Pattern::parse_stored(std::string_view text) {
   const auto levels = split_levels(text);
   if (auto sized = check_size(text, levels.size()); !sized) { return std::unexpected("the pattern " + sized.error()); }
   Pattern pattern;

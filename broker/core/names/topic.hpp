@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "values/input_error.hpp"
+
 namespace weir::broker {
 
 inline constexpr std::size_t kTopicBytesMax = 255;
@@ -16,7 +18,7 @@ inline constexpr std::size_t kTopicLevelBytesMax = 249;
 
 /// Checks the grammar: 1-16 levels split by '/', at most 255 bytes. A level has 1 to 249 bytes of letters and digits of
 /// any script and `._~-@:|=,`, and is not "." or "..". The error says which rule and what to do.
-[[nodiscard]] std::expected<void, std::string> check_topic(std::string_view name);
+[[nodiscard]] std::expected<void, values::InputError> check_topic(std::string_view name);
 /// Whether a valid name or pattern needs Level::wide_names: a level that is no wildcard is not [A-Za-z0-9._~-]{1,64}.
 [[nodiscard]] bool is_wide(std::string_view name);
 
@@ -24,9 +26,9 @@ inline constexpr std::size_t kTopicLevelBytesMax = 249;
 /// and may only come last. What matches a topic matches all its partitions.
 class Pattern {
  public:
-  [[nodiscard]] static std::expected<Pattern, std::string> parse(std::string_view text);
+  [[nodiscard]] static std::expected<Pattern, values::InputError> parse(std::string_view text);
   /// For a pattern from the log. It takes any character outside ASCII, so that all builds agree.
-  [[nodiscard]] static std::expected<Pattern, std::string> parse_stored(std::string_view text);
+  [[nodiscard]] static std::expected<Pattern, values::InputError> parse_stored(std::string_view text);
   /// Names a topic of the broker's own (internal_topics.hpp).
   [[nodiscard]] static Pattern internal(std::string topic);
   /// Matches one partition and nothing else. Its text is values::partition_name.

@@ -79,6 +79,7 @@ struct LeaderContact {
   std::uint64_t lag_ms = 0;                             ///< all that was committed this long ago is applied here
   std::optional<raft::SnapshotProgress> snapshot = {};  ///< that this node is receiving
   bool is_joining = false;                              ///< the leader has yet to make this node a voter
+  bool is_other_incarnation = false;                    ///< a peer refuses it: CONFIG names another directory
 };
 
 /// What a node knows of its bucket (docs/design/packs.md#the-bucket). All is 0 without one.

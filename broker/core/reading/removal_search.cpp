@@ -56,11 +56,13 @@ struct RemovalSearch::Search {
     refuse(error == StartError::bucket_unavailable ? wire::RefusalKind::bucket_unavailable : wire::RefusalKind::unfit,
            "the topic's events cannot be read at the moment; nothing was removed, try again");
   }
-  /// Clients get the reason `latest-of-key` by these words. They must not quote the key, as the audit trail has them.
+  /// The text must not quote the key, as the audit trail has it.
   void refuse_latest() {
-    refuse(wire::RefusalKind::conflict, "topic '" + query.topic +
-                                            "' is or was compacted, and keeps the latest event of a key; replace or "
-                                            "delete the key first");
+    done(std::unexpected(wire::refusal(wire::RefusalKind::conflict,
+                                       "topic '" + query.topic +
+                                           "' is or was compacted, and keeps the latest event of a key; replace or "
+                                           "delete the key first",
+                                       values::Reason::latest_of_key)));
   }
 };
 

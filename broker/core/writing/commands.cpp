@@ -94,7 +94,8 @@ struct Command<wire::PublishView> : Usually {
     if (events.is_batch() && events.request(0).commits.size() > kCommitsMax) {
       return wire::refusal(
           wire::RefusalKind::malformed,
-          "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored");
+          "a request can commit for at most " + std::to_string(kCommitsMax) + " groups; nothing was stored",
+          values::Reason::field_limit);
     }
     // Record batches have their own limit, and what delivers delayed events was accepted before.
     if (!events.has_producers() && !events.has_takes() &&

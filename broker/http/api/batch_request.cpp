@@ -124,7 +124,7 @@ std::expected<std::vector<wire::GroupChange>, Failure> commits_of(BatchRequest& 
   batch.commits = several ? CommitShape::several : CommitShape::one;
   const auto elements = several ? json_elements(value) : std::vector<std::string_view>{value};
   if (elements.size() > kBatchCommitsMax) {
-    return refuse("a batch commits for at most " + std::to_string(kBatchCommitsMax) + " groups");
+    return refuse(values::over_limit("a batch commits for at most " + std::to_string(kBatchCommitsMax) + " groups"));
   }
   std::vector<wire::GroupChange> commits;
   for (const std::string_view element : elements) {
@@ -169,8 +169,8 @@ std::expected<std::string, Failure> key_of(const Request& request, const HttpLim
   if (!quoted && !plain) { return std::string{}; }
   std::string key = quoted ? unquoted_key(*quoted) : std::string(*plain);
   if (key.empty() || key.size() > limits.id_bytes_max || !values::is_utf8(key)) {
-    return refuse(std::string(quoted ? "Idempotency-Key" : "Weir-Id") + " must have 1 to " +
-                  std::to_string(limits.id_bytes_max) + " bytes of UTF-8");
+    return refuse(values::over_limit(std::string(quoted ? "Idempotency-Key" : "Weir-Id") + " must have 1 to " +
+                                     std::to_string(limits.id_bytes_max) + " bytes of UTF-8"));
   }
   return key;
 }
@@ -221,8 +221,8 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const 
   if (!members) { return refuse(members.error()); }
   for (const JsonMember& member : *members) {
     if (member.name != "publish" && member.name != "commit" && member.name != "expect") {
-      return refuse("the body has an unknown member '" + member.name +
-                    "'; the known members are publish, commit and expect");
+      return refuse(values::unknown_member(member.name, "the body has an unknown member '" + member.name +
+                                                            "'; the known members are publish, commit and expect"));
     }
   }
   auto key = key_of(request, limits);

@@ -48,7 +48,7 @@ std::expected<void, Failure> take_claim(ClaimQuery& claim, const ClaimTexts& tex
   if (data) { claim.data = DataForm::base64; }
   if (const auto id = claim_text(texts, "claim_id")) {
     if (id->empty() || id->size() > kClaimIdBytesMax) {
-      return refuse("claim_id must have 1 to " + std::to_string(kClaimIdBytesMax) + " bytes");
+      return refuse(values::over_limit("claim_id must have 1 to " + std::to_string(kClaimIdBytesMax) + " bytes"));
     }
     claim.claim_id = claim_id_of(*id);
   }

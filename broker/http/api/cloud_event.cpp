@@ -14,7 +14,7 @@ namespace weir::broker::http {
 
 namespace {
 
-using AttributeTaken = std::expected<void, std::string>;
+using AttributeTaken = std::expected<void, values::InputError>;
 
 /// The parts of a CloudEvent that have no place in an EventInput until all its members are read.
 struct Envelope {
@@ -164,7 +164,7 @@ bool is_binary_cloud_event(const Request& request) {
   return request.field("ce-specversion") && request.field("ce-id");
 }
 
-std::expected<void, std::string> note_binary_data(EventInput& event, std::string_view sent_type) {
+std::expected<void, values::InputError> note_binary_data(EventInput& event, std::string_view sent_type) {
   const bool has_data = !event.body.empty();
   // JSON that comes as a form comes from curl, whose default that type is.
   const bool is_guessed = sent_type != event.content_type && payload_kind(event.content_type) != PayloadKind::json;

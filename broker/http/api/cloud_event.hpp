@@ -14,6 +14,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/limits.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker::http {
 
@@ -28,7 +29,7 @@ inline constexpr std::string_view kCloudTypeDefault = "weir.event";
 /// True if the headers say that the body is the data of one CloudEvent (HTTP binding §3.1).
 [[nodiscard]] bool is_binary_cloud_event(const Request& request);
 /// Notes in the headers of such an event what its stored type and payload, which must be set, do not say of its data.
-[[nodiscard]] std::expected<void, std::string> note_binary_data(EventInput& event, std::string_view sent_type);
+[[nodiscard]] std::expected<void, values::InputError> note_binary_data(EventInput& event, std::string_view sent_type);
 
 /// Appends the members of a valid CloudEvent, however the event was published, on one line and without the braces.
 void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,

@@ -24,7 +24,7 @@ namespace weir::broker::http {
 
 namespace {
 
-using Checked = std::expected<void, std::string>;
+using Checked = std::expected<void, values::InputError>;
 constexpr std::string_view kJson = "application/json";
 constexpr std::string_view kText = "text/plain";
 constexpr std::string_view kOctets = "application/octet-stream";
@@ -32,7 +32,8 @@ constexpr std::string_view kOwnHeader = "weir-h-";
 
 Checked check_text(std::string_view what, std::string_view value, std::size_t bytes_max) {
   if (value.empty() || value.size() > bytes_max) {
-    return std::unexpected(std::string(what) + " must have 1 to " + std::to_string(bytes_max) + " bytes");
+    return std::unexpected(
+        values::over_limit(std::string(what) + " must have 1 to " + std::to_string(bytes_max) + " bytes"));
   }
   if (!values::is_utf8(value)) { return std::unexpected(std::string(what) + " is not UTF-8"); }
   return {};
@@ -56,7 +57,7 @@ Checked check_identity(const EventInput& event, const HttpLimits& limits) {
 
 Checked check_key_bytes(std::string_view key) {
   if (key.size() <= kKeyBytesMax) { return {}; }
-  return std::unexpected("the key must have at most " + std::to_string(kKeyBytesMax) + " bytes");
+  return std::unexpected(values::over_limit("the key must have at most " + std::to_string(kKeyBytesMax) + " bytes"));
 }
 
 Checked check_header(std::string_view name, std::string_view value) {
@@ -201,7 +202,7 @@ Checked check_encoded_json(std::string_view text, std::size_t depth_max) {
   if (fault->kind == JsonFaultKind::cut && !text.empty()) {
     fault->text += "; if it is a line of a file, jq -c . writes each value on one line";
   }
-  return std::unexpected(std::move(fault->text));
+  return std::unexpected(fault->error());
 }
 
 Checked make_tombstone(EventInput& event, const JsonPayload& payload) {
@@ -271,8 +272,9 @@ Checked take_member(EventInput& event, JsonPayload& payload, const JsonMember& m
   if (name != "headers" && !is_text_member(name)) {
     if (is_mark_member(name)) { return take_mark(event.marks, member); }
     if (name == "hold") { return std::unexpected("'hold' is only for a pub message on a WebSocket"); }
-    return std::unexpected("'" + member.name +
-                           "' is not a member of an event; put your own record under 'data': {\"data\":{…}}");
+    return std::unexpected(values::unknown_member(
+        member.name,
+        "'" + member.name + "' is not a member of an event; put your own record under 'data': {\"data\":{…}}"));
   }
   // Many programs write null for a member that is not set. As base64, it has always been an empty payload.
   if (json_kind(member.value) == JsonKind::null && name != "data_base64") { return {}; }
@@ -333,7 +335,7 @@ Checked take_record(EventInput& event, RecordInput record) {
 /// `result` has the shared fields already.
 std::expected<void, Failure> take_members(JsonEvent& result, std::span<const JsonMember> members,
                                           const HttpLimits& limits, std::span<const std::string_view> others) {
-  if (members.size() >= kJsonListedMax) { return refuse("the event has too many members"); }
+  if (members.size() >= kJsonListedMax) { return refuse(values::over_limit("the event has too many members")); }
   auto record = record_input(members);
   if (!record) { return refuse(std::move(record.error())); }
   if (record->headers) {
@@ -361,7 +363,7 @@ std::expected<void, Failure> take_members(JsonEvent& result, std::span<const Jso
 
 }  // namespace
 
-std::expected<void, std::string> add_header(EventInput& event, std::string name, std::string value) {
+std::expected<void, values::InputError> add_header(EventInput& event, std::string name, std::string value) {
   if (auto checked = check_header(name, value); !checked) { return checked; }
   if (name.starts_with('$')) { name = values::stored_header_name({.name = name}); }
   if (has_header(event.headers, name)) { return occurs_twice(values::read_header_name(name).name); }
@@ -398,8 +400,8 @@ std::string unquoted_key(std::string_view value) {
   return ends ? text : std::string(value);
 }
 
-std::expected<void, std::string> check_event(const wire::EventView& event, CheckedType& type,
-                                             const HttpLimits& limits) {
+std::expected<void, values::InputError> check_event(const wire::EventView& event, CheckedType& type,
+                                                    const HttpLimits& limits) {
   if (auto checked = check_id_and_source(event, limits); !checked) { return checked; }
   if (auto checked = check_key_bytes(event.key); !checked) { return checked; }
   if (auto checked = check_header_room(event.headers); !checked) { return checked; }
@@ -414,9 +416,9 @@ std::expected<void, std::string> check_event(const wire::EventView& event, Check
   return {};
 }
 
-std::expected<EventInput, std::string> event_fields(const Request& request, const Query& query,
-                                                    const HttpLimits& limits, const SenderOptions& senders,
-                                                    std::string id) {
+std::expected<EventInput, values::InputError> event_fields(const Request& request, const Query& query,
+                                                           const HttpLimits& limits, const SenderOptions& senders,
+                                                           std::string id) {
   EventInput event;
   event.id = std::move(id);
   Checked taken;
@@ -426,8 +428,8 @@ std::expected<EventInput, std::string> event_fields(const Request& request, cons
   return event;
 }
 
-std::expected<EventInput, std::string> shared_fields(const Request& request, const Query& query,
-                                                     const HttpLimits& limits, const SenderOptions& senders) {
+std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Query& query,
+                                                            const HttpLimits& limits, const SenderOptions& senders) {
   EventInput shared;
   if (auto taken = take_shared(shared, request, query, limits, senders); !taken) {
     return std::unexpected(std::move(taken.error()));
@@ -435,8 +437,8 @@ std::expected<EventInput, std::string> shared_fields(const Request& request, con
   return shared;
 }
 
-std::expected<void, std::string> take_body(EventInput& event, std::string_view content_type, std::string_view body,
-                                           std::size_t json_depth_max) {
+std::expected<void, values::InputError> take_body(EventInput& event, std::string_view content_type,
+                                                  std::string_view body, std::size_t json_depth_max) {
   event.body = body;
   const std::string_view json = body.substr(values::mark_size(body));
   if (is_untyped(content_type)) {
@@ -454,7 +456,7 @@ std::expected<void, std::string> take_body(EventInput& event, std::string_view c
   auto fault = find_json_fault(json, json_depth_max);
   if (!fault) { return {}; }
   if (fault->kind == JsonFaultKind::followed) { fault->text += "; to send many events, use application/x-ndjson"; }
-  return std::unexpected(std::move(fault->text));
+  return std::unexpected(fault->error());
 }
 
 std::expected<JsonEvent, Failure> event_from_json(std::string_view object, const HttpLimits& limits,

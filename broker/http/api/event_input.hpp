@@ -17,6 +17,7 @@
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/limits.hpp"
+#include "values/input_error.hpp"
 #include "wire/event.hpp"
 
 namespace weir::broker::http {
@@ -52,23 +53,23 @@ struct CheckedType {
 /// Checks an event that the client encoded itself: id, source, key, content type, headers, and that a JSON payload is
 /// valid JSON. Key and headers may be any bytes. Does not check the topic or the payload's size. The error is the
 /// detail of a 400 response.
-[[nodiscard]] std::expected<void, std::string> check_event(const wire::EventView& event, CheckedType& type,
-                                                           const HttpLimits& limits);
+[[nodiscard]] std::expected<void, values::InputError> check_event(const wire::EventView& event, CheckedType& type,
+                                                                  const HttpLimits& limits);
 
 /// Reads an event's fields from the headers and the parameters id, source and key of a request that publishes one
 /// event. Does not read the body. `id`: the event's id if it is known already; empty: the request may name one.
-[[nodiscard]] std::expected<EventInput, std::string> event_fields(const Request& request, const Query& query,
-                                                                  const HttpLimits& limits,
-                                                                  const SenderOptions& senders = {},
-                                                                  std::string id = {});
+[[nodiscard]] std::expected<EventInput, values::InputError> event_fields(const Request& request, const Query& query,
+                                                                         const HttpLimits& limits,
+                                                                         const SenderOptions& senders = {},
+                                                                         std::string id = {});
 /// Reads what a request of several events says of each of them: source, key, headers, a delay and marks, but no id.
 /// The caller moves `last` to the final event.
-[[nodiscard]] std::expected<EventInput, std::string> shared_fields(const Request& request, const Query& query,
-                                                                   const HttpLimits& limits,
-                                                                   const SenderOptions& senders = {});
+[[nodiscard]] std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Query& query,
+                                                                          const HttpLimits& limits,
+                                                                          const SenderOptions& senders = {});
 /// Determines the type of `body` (docs/api.md) and stores both in `event`. The error is the detail of a 400 response.
-[[nodiscard]] std::expected<void, std::string> take_body(EventInput& event, std::string_view content_type,
-                                                         std::string_view body, std::size_t json_depth_max);
+[[nodiscard]] std::expected<void, values::InputError> take_body(EventInput& event, std::string_view content_type,
+                                                                std::string_view body, std::size_t json_depth_max);
 
 /// Readers' output has control messages between its events, and may be published again: these lines are skipped.
 enum class LineKind : std::uint8_t { event = 1, control = 2 };
@@ -101,7 +102,8 @@ struct JsonPayload {
 [[nodiscard]] std::expected<void, Failure> complete_event(EventInput& event, const JsonPayload& payload,
                                                           const HttpLimits& limits);
 /// Adds a header that is stored with the event. `name`: in lower case.
-[[nodiscard]] std::expected<void, std::string> add_header(EventInput& event, std::string name, std::string value);
+[[nodiscard]] std::expected<void, values::InputError> add_header(EventInput& event, std::string name,
+                                                                 std::string value);
 
 /// The key in an Idempotency-Key header. A quoted string (RFC 8941) loses its quotes and the parameters after it;
 /// anything else is returned unchanged.

@@ -108,7 +108,9 @@ std::expected<Texts, Failure> texts_of(const Request& request, std::initializer_
   }
   for (const JsonMember& member : *members) {
     const bool is_known = member.name != "timeout" && std::ranges::find(known, member.name) != known.end();
-    if (!is_known) { return refuse("the body has an unknown member '" + member.name + "'"); }
+    if (!is_known) {
+      return refuse(values::unknown_member(member.name, "the body has an unknown member '" + member.name + "'"));
+    }
     const JsonKind kind = json_kind(member.value);
     if (member.name == "count" && kind != JsonKind::string) {
       if (kind != JsonKind::boolean) { return refuse("'count' must be true or false"); }
@@ -245,7 +247,8 @@ std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, st
     return refuse("the pattern '" + std::string(text) + "' occurs twice");
   }
   if (patterns.size() == wire::kGroupPatternsMax) {
-    return refuse("a group has at most " + std::to_string(wire::kGroupPatternsMax) + " patterns; ** matches many");
+    return refuse(values::over_limit("a group has at most " + std::to_string(wire::kGroupPatternsMax) +
+                                     " patterns; ** matches many"));
   }
   patterns.emplace_back(text);
   return {};
@@ -288,9 +291,11 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
                member.name == "lanes") {
       others[member.name] = member.value;
     } else {
-      return refuse("the body has an unknown member '" + member.name +
-                    "'; the known members are pattern, patterns, cursor, offset, topic, partition, order, lanes, "
-                    "max_deliveries and dead_letter");
+      return refuse(values::unknown_member(
+          member.name,
+          "the body has an unknown member '" + member.name +
+              "'; the known members are pattern, patterns, cursor, offset, topic, partition, order, lanes, "
+              "max_deliveries and dead_letter"));
     }
   }
   if (auto taken = take_settings(put, std::move(others)); !taken) { return std::unexpected(std::move(taken.error())); }

@@ -7,7 +7,8 @@
 
 namespace weir::broker::http {
 
-std::expected<std::vector<JsonMember>, std::string> members_of_body(std::string_view body, std::size_t depth_max) {
+std::expected<std::vector<JsonMember>, values::InputError> members_of_body(std::string_view body,
+                                                                           std::size_t depth_max) {
   body.remove_prefix(values::mark_size(body));
   if (body.find_first_not_of(" \t\r\n") == std::string_view::npos) { return std::vector<JsonMember>{}; }
   if (auto checked = check_json(body, depth_max); !checked) { return std::unexpected(std::move(checked.error())); }

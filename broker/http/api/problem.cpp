@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/http/api/problem_reason.hpp"
 #include "broker/http/message/content_coding.hpp"
 #include "broker/http/text/json_text.hpp"
 
@@ -57,9 +56,31 @@ constexpr auto kMappings = std::to_array<Mapping>({
 });
 static_assert(kMappings.size() == static_cast<std::size_t>(FailureKind::outcome_unknown) + 1, "a row for each kind");
 
+struct ReasonName {
+  values::Reason reason;
+  std::string_view name;
+  bool has_unknown_name = false;
+};
+
+/// The member `reason`, by which programs tell errors of one type apart. Other reasons stay inside the broker.
+constexpr auto kReasonNames = std::to_array<ReasonName>({
+    {.reason = values::Reason::dedup_off, .name = "dedup-off"},
+    {.reason = values::Reason::latest_of_key, .name = "latest-of-key"},
+    {.reason = values::Reason::unknown_route, .name = "unknown-route"},
+    {.reason = values::Reason::unknown_op, .name = "unknown-op"},
+    {.reason = values::Reason::unknown_parameter, .name = "unknown-parameter", .has_unknown_name = true},
+    {.reason = values::Reason::unknown_member, .name = "unknown-member", .has_unknown_name = true},
+});
+
+void add_reason(Failure& failure) {
+  const auto* const row = std::ranges::find(kReasonNames, failure.reason, &ReasonName::reason);
+  if (row == kReasonNames.end()) { return; }
+  failure.facts.push_back({"reason", std::string(row->name)});
+  if (row->has_unknown_name) { failure.facts.push_back({"name", failure.unknown_name}); }
+}
+
 std::string with_advice(std::string detail, std::string_view advice) {
   if (!advice.ends_with('/')) { return std::move(detail) + std::string(advice); }
-  if (detail.contains("; create it ")) { return detail; }  // a leader of an earlier release words the advice itself
   const auto open = detail.find('\'');
   const auto close = detail.rfind('\'');
   const std::string name = open == close ? "NAME" : detail.substr(open + 1, close - open - 1);
@@ -96,7 +117,7 @@ Problem problem_of(Failure failure) {
   const Mapping& mapping = *std::ranges::find(kMappings, failure.kind, &Mapping::kind);
   // Whoever has sent a token knows how to, and it may be a signed one.
   const bool has_token = std::ranges::find(failure.facts, kTokenErrorFact, &Fact::name) != failure.facts.end();
-  for (Fact& member : reason_members(failure)) { failure.facts.push_back(std::move(member)); }
+  add_reason(failure);
   Problem problem{.status = mapping.status,
                   .type = mapping.type,
                   .title = mapping.title,

@@ -23,10 +23,6 @@ namespace {
 
 using Added = std::expected<void, Failure>;
 
-std::unexpected<Failure> refuse_body(std::string text) {
-  return std::unexpected(bad_request(std::move(text)));
-}
-
 Failure bad_line(JsonFault fault, std::string_view line) {
   if (fault.kind == JsonFaultKind::cut) {
     fault.text += "; each event must be on one line (jq -c ";
@@ -35,7 +31,7 @@ Failure bad_line(JsonFault fault, std::string_view line) {
   if (fault.kind == JsonFaultKind::followed) {
     fault.text += "; end each event with a line break (curl -d removes them, --data-binary keeps them)";
   }
-  return bad_request(std::move(fault.text));
+  return bad_request(fault.error());
 }
 
 /// Adds the events of one request.
@@ -117,7 +113,7 @@ std::string_view EventAdder::json_in(const EventInput& event) const {
 EventAdder::Id EventAdder::named_id(std::string_view sent) const {
   if (senders_.id_from.empty()) { return std::string{}; }
   auto id = id_at(senders_, request_, sent, publish_.ids.size(), limits_.id_bytes_max);
-  if (!id) { return refuse_body(std::move(id.error())); }
+  if (!id) { return refuse(std::move(id.error())); }
   return *std::move(id);
 }
 
@@ -131,7 +127,7 @@ bool EventAdder::has_own_id() const {
 
 Added EventAdder::add_alone(EventInput& event) {
   event.topic = publish_.topic;
-  if (auto checked = check_marks(event); !checked) { return refuse_body(std::move(checked.error())); }
+  if (auto checked = check_marks(event); !checked) { return refuse(std::move(checked.error())); }
   builder_.add(event.view());
   publish_.ids.push_back(std::move(event.id));
   return {};
@@ -159,12 +155,12 @@ Added EventAdder::add_single() {
   auto id = !taken ? Id{} : has_own_id() ? id_instead_of_own(sent) : named_id(sent);
   if (!id) { return std::unexpected(std::move(id.error())); }
   auto event = event_fields(request_, query_, limits_, senders_, *std::move(id));
-  if (!event) { return refuse_body(std::move(event.error())); }
-  if (!taken) { return refuse_body(taken.error()); }
+  if (!event) { return refuse(std::move(event.error())); }
+  if (!taken) { return refuse(taken.error()); }
   event->content_type = std::move(content.content_type);
   event->body = content.body;
   if (is_cloud_event) {
-    if (auto noted = note_binary_data(*event, content_type); !noted) { return refuse_body(std::move(noted.error())); }
+    if (auto noted = note_binary_data(*event, content_type); !noted) { return refuse(std::move(noted.error())); }
   }
   return add_alone(*event);
 }
@@ -172,12 +168,12 @@ Added EventAdder::add_single() {
 Added EventAdder::add_cloud_event() {
   const std::string_view body = std::string_view(request_.body).substr(values::mark_size(request_.body));
   if (auto checked = check_json(body, limits_.json_depth_max + 1); !checked) {
-    return refuse_body(std::move(checked.error()));
+    return refuse(std::move(checked.error()));
   }
   auto id = id_instead_of_own(body);
   if (!id) { return std::unexpected(std::move(id.error())); }
   auto fields = event_fields(request_, query_, limits_, senders_, *std::move(id));
-  if (!fields) { return refuse_body(std::move(fields.error())); }
+  if (!fields) { return refuse(std::move(fields.error())); }
   std::string other_id = std::exchange(fields->id, {});
   auto event = event_from_cloud(body, limits_, *std::move(fields), std::move(other_id));
   if (!event) { return std::unexpected(std::move(event.error())); }
@@ -187,21 +183,21 @@ Added EventAdder::add_cloud_event() {
 Added EventAdder::begin_several() {
   publish_.shape = Shape::batch;
   if (request_.field("idempotency-key") || request_.field("weir-id") || query_.get("id")) {
-    return refuse_body(
+    return refuse(
         "a request of several lines has no id of its own: give each line an \"id\", or use /v1/batch with one key");
   }
   if (!std::ranges::all_of(senders_.id_from, &std::string::empty, &IdPlace::field)) {
-    return refuse_body("a form is one event, so id_from=form: cannot be used for several");
+    return refuse("a form is one event, so id_from=form: cannot be used for several");
   }
   auto shared = shared_fields(request_, query_, limits_, senders_);
-  if (!shared) { return refuse_body(std::move(shared.error())); }
+  if (!shared) { return refuse(std::move(shared.error())); }
   shared_ = *std::move(shared);
   closes_ = std::exchange(shared_.marks.is_last, false);
   return {};
 }
 
 Added EventAdder::end_several() const {
-  if (publish_.ids.empty()) { return refuse_body("the body contains no event"); }
+  if (publish_.ids.empty()) { return refuse("the body contains no event"); }
   return {};
 }
 
@@ -234,7 +230,7 @@ void EventAdder::release_held() {
 }
 
 Added EventAdder::finish() {
-  if (closes_ && publish_.ids.empty()) { return refuse_body("last needs an event, and the body contains none"); }
+  if (closes_ && publish_.ids.empty()) { return refuse("last needs an event, and the body contains none"); }
   if (!held_) { return {}; }
   held_->marks.is_last = true;
   if (auto checked = check_marks(*held_); !checked) {
@@ -256,7 +252,7 @@ Added EventAdder::reject(std::uint32_t line, Failure failure) {
 template <class AddLine>
 Added EventAdder::for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one) {
   if (const std::string why = values::foreign_encoding(text); !why.empty()) {
-    return refuse_body("the body cannot be read in lines: " + why);
+    return refuse("the body cannot be read in lines: " + why);
   }
   values::LineScanner scanner(syntax);
   for (std::uint32_t next_number = 1; !text.empty() && builder_.fits();) {
@@ -280,7 +276,7 @@ Added EventAdder::for_each_element(const Elements& elements, std::optional<std::
   std::uint32_t number = 0;
   for (const std::string_view value : elements) {
     auto fault = depth_max ? find_json_fault(value, *depth_max) : std::nullopt;
-    Added added = fault ? reject(++number, bad_request(std::move(fault->text))) : add_one(value, ++number);
+    Added added = fault ? reject(++number, bad_request(fault->error())) : add_one(value, ++number);
     if (!added || !builder_.fits()) { return added; }
   }
   return {};
@@ -354,7 +350,7 @@ Added EventAdder::add_payloads() {
     }
     if (is_json && is_array && fault->kind != JsonFaultKind::followed) {
       const auto elements = unchecked_elements(all);
-      return elements ? for_each_element(*elements, limits_.json_depth_max, add_one) : refuse_body(fault->text);
+      return elements ? for_each_element(*elements, limits_.json_depth_max, add_one) : refuse(fault->error());
     }
   }
   const auto syntax =
@@ -382,10 +378,10 @@ Added EventAdder::add_cloud_batch() {
     if (auto elements = unchecked_elements(body)) {
       return for_each_element(*elements, limits_.json_depth_max + 1, add_one);
     }
-    return refuse_body(std::move(checked.error()));
+    return refuse(std::move(checked.error()));
   }
   if (json_kind(body) != JsonKind::array) {
-    return refuse_body("the body must be an array; one CloudEvent is application/cloudevents+json");
+    return refuse("the body must be an array; one CloudEvent is application/cloudevents+json");
   }
   return for_each_element(json_elements(body), std::nullopt, add_one);  // it may be empty (JSON format §4.3)
 }

@@ -301,12 +301,12 @@ std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view
   return {};
 }
 
-std::expected<void, std::string> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
-                                             const std::vector<std::string>& headers) {
+std::expected<void, values::InputError> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
+                                                    const std::vector<std::string>& headers) {
   if (keys.empty() && headers.empty()) { return {}; }
   if (keys.size() > kFilterKeysMax || headers.size() > kFilterHeadersMax) {
-    return std::unexpected("a filter has at most " + std::to_string(kFilterKeysMax) + " keys and " +
-                           std::to_string(kFilterHeadersMax) + " headers");
+    return std::unexpected(values::over_limit("a filter has at most " + std::to_string(kFilterKeysMax) + " keys and " +
+                                              std::to_string(kFilterHeadersMax) + " headers"));
   }
   EventFilter filter{.keys = {keys.begin(), keys.end()}};
   for (const std::string_view term : headers) {

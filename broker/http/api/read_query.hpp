@@ -16,6 +16,7 @@
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
 #include "broker/service/read/read_plan.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker::http {
 
@@ -64,8 +65,8 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 [[nodiscard]] std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view text);
 
 /// Sets the filter of a plan that has its `from`, unless there are no terms. Each of `headers` is NAME:VALUE.
-[[nodiscard]] std::expected<void, std::string> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
-                                                           const std::vector<std::string>& headers);
+[[nodiscard]] std::expected<void, values::InputError> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
+                                                                  const std::vector<std::string>& headers);
 
 /// `name`: the decoded path after /v1/events/. If it is empty, `topic=` parameters name the patterns.
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name,

@@ -192,8 +192,8 @@ std::expected<std::string, std::string> check_kept_name(std::string_view text) {
   return name;
 }
 
-std::expected<SenderOptions, std::string> parse_sender_options(const Query& query, const Request& request,
-                                                               const wire::SenderSettings& of_topic) {
+std::expected<SenderOptions, values::InputError> parse_sender_options(const Query& query, const Request& request,
+                                                                      const wire::SenderSettings& of_topic) {
   SenderOptions options;
   const auto lines = query.get("lines");
   if (lines && values::word(*lines) != "data" && values::word(*lines) != "events") {
@@ -207,7 +207,8 @@ std::expected<SenderOptions, std::string> parse_sender_options(const Query& quer
     options.id_from.push_back(*std::move(place));
   }
   if (options.id_from.size() > wire::kIdPlacesMax) {
-    return std::unexpected("id_from can occur at most " + std::to_string(wire::kIdPlacesMax) + " times");
+    return std::unexpected(
+        values::over_limit("id_from can occur at most " + std::to_string(wire::kIdPlacesMax) + " times"));
   }
   if (!options.id_from.empty() && query.get("id")) { return std::unexpected("use only one of id and id_from"); }
   for (const std::string& text : values::split_list(query.get("keep").value_or(""))) {

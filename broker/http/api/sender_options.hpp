@@ -11,6 +11,7 @@
 
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
+#include "values/input_error.hpp"
 #include "values/topic_settings.hpp"
 #include "wire/topic.hpp"
 
@@ -42,8 +43,8 @@ struct SenderOptions {
 
 /// `of_topic`: the topic's settings, which hold for what the query does not say. The error is the detail of a 400
 /// response.
-[[nodiscard]] std::expected<SenderOptions, std::string> parse_sender_options(const Query& query, const Request& request,
-                                                                             const wire::SenderSettings& of_topic = {});
+[[nodiscard]] std::expected<SenderOptions, values::InputError> parse_sender_options(
+    const Query& query, const Request& request, const wire::SenderSettings& of_topic = {});
 /// True if the topic says `query=ignore`, and that holds for this sender.
 [[nodiscard]] bool ignores_query(const Request& request, const wire::SenderSettings& of_topic);
 /// True if the query has `lines=data`, so that the body may be as long as a batch.

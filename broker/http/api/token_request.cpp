@@ -23,19 +23,16 @@ constexpr std::size_t kTokenDepthMax = 2;
 
 using Taken = std::expected<void, Failure>;
 
-std::unexpected<Failure> refuse_token(std::string text) {
-  return std::unexpected(bad_request(std::move(text)));
-}
-
 Taken take_allow(std::vector<wire::Grant>& grants, std::string_view value) {
-  if (json_kind(value) != JsonKind::array) { return refuse_token("'allow' must be an array of rights"); }
+  if (json_kind(value) != JsonKind::array) { return refuse("'allow' must be an array of rights"); }
   for (const std::string_view element : json_elements(value)) {
-    if (json_kind(element) != JsonKind::string) { return refuse_token("'allow' must be an array of strings"); }
+    if (json_kind(element) != JsonKind::string) { return refuse("'allow' must be an array of strings"); }
     auto grant = parse_grant(json_unquoted(element));
-    if (!grant) { return refuse_token(std::move(grant.error())); }
+    if (!grant) { return refuse(std::move(grant.error())); }
     if (std::ranges::find(grants, *grant) != grants.end()) { continue; }
     if (grants.size() == wire::kGrantsMax) {
-      return refuse_token("a token has at most " + std::to_string(wire::kGrantsMax) + " rights; ** covers many topics");
+      return refuse(values::over_limit("a token has at most " + std::to_string(wire::kGrantsMax) +
+                                       " rights; ** covers many topics"));
     }
     grants.push_back(*std::move(grant));
   }
@@ -50,15 +47,14 @@ Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t 
     expires_ms = now_ms + *span;
   }
   if (expires_ms > now_ms) { return {}; }
-  return refuse_token("'expires' must be a duration such as 12h or 90d, or a time to come, not " +
-                      values::quoted_time(text));
+  return refuse("'expires' must be a duration such as 12h or 90d, or a time to come, not " + values::quoted_time(text));
 }
 
 Taken take_rate(wire::PublishRate& rate, const JsonMember& member) {
   const std::string text = json_as_text(member.value);
   const bool counts_events = member.name == "rate";
   const auto per_s = counts_events ? values::parse_event_rate(text) : values::parse_byte_rate(text);
-  if (!per_s) { return refuse_token("'" + std::string(member.name) + "' must be " + per_s.error()); }
+  if (!per_s) { return refuse("'" + std::string(member.name) + "' must be " + per_s.error()); }
   (counts_events ? rate.events_per_s : rate.bytes_per_s) = *per_s;
   return {};
 }
@@ -67,13 +63,13 @@ Taken take_digest(wire::TokenDigest& digest, std::string_view value) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   const std::string text = json_kind(value) == JsonKind::string ? to_lower(json_unquoted(value)) : std::string{};
   if (text.size() != 2 * digest.size() || text.find_first_not_of(kDigits) != std::string::npos) {
-    return refuse_token("'digest' must be the SHA-256 of the whole token, as 64 hexadecimal digits");
+    return refuse("'digest' must be the SHA-256 of the whole token, as 64 hexadecimal digits");
   }
   for (std::size_t i = 0; i < digest.size(); ++i) {
     digest[i] = static_cast<std::uint8_t>(16 * kDigits.find(text[2 * i]) + kDigits.find(text[2 * i + 1]));
   }
   // In the log, zeros stand for "no token".
-  if (digest == wire::TokenDigest{}) { return refuse_token("'digest' must be the SHA-256 of the whole token"); }
+  if (digest == wire::TokenDigest{}) { return refuse("'digest' must be the SHA-256 of the whole token"); }
   return {};
 }
 
@@ -81,15 +77,14 @@ Taken take_digest(wire::TokenDigest& digest, std::string_view value) {
 
 std::expected<void, Failure> check_token_name(std::string_view name) {
   if (values::is_token_name(name)) { return {}; }
-  return refuse_token(
-      "a token's name is 1 to 32 of a-z, 0-9 and '-'; in weir_NAME_SECRET it is the part in the middle");
+  return refuse("a token's name is 1 to 32 of a-z, 0-9 and '-'; in weir_NAME_SECRET it is the part in the middle");
 }
 
 std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request, std::string name,
                                                           std::uint64_t now_ms) {
   if (auto checked = check_token_name(name); !checked) { return std::unexpected(std::move(checked.error())); }
   const auto members = members_of_body(request.body, kTokenDepthMax);
-  if (!members) { return refuse_token(members.error()); }
+  if (!members) { return refuse(members.error()); }
   wire::TokenChange change{.name = std::move(name)};
   for (const JsonMember& member : *members) {
     Taken taken;
@@ -101,31 +96,29 @@ std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request
       taken = take_end(change.expires_ms, member.value, now_ms);
     } else if (member.name == "in_url") {
       change.in_url = member.value == "true";
-      if (!change.in_url && member.value != "false") { taken = refuse_token("'in_url' must be true or false"); }
+      if (!change.in_url && member.value != "false") { taken = refuse("'in_url' must be true or false"); }
     } else if (member.name == "rate" || member.name == "byte_rate") {
       taken = take_rate(change.rate, member);
     } else if (member.name == "digest") {
       taken = take_digest(change.digest, member.value);
     } else {
-      taken = refuse_token(
+      taken = refuse(
           "the body has an unknown member; the known members are allow, expires, in_url, rate, byte_rate and digest");
     }
     if (!taken) { return std::unexpected(std::move(taken.error())); }
   }
-  if (change.grants.empty()) {
-    return refuse_token(R"(say what the token allows: {"allow":["pub:orders/**","sub:**"]})");
-  }
+  if (change.grants.empty()) { return refuse(R"(say what the token allows: {"allow":["pub:orders/**","sub:**"]})"); }
   return change;
 }
 
 std::expected<std::string, Failure> parse_session(const Request& request) {
   const auto members = members_of_body(request.body, kTokenDepthMax);
-  if (!members) { return refuse_token(members.error()); }
-  if (request.has_url_token) { return refuse_token("a session cannot begin with a token in the URL"); }
+  if (!members) { return refuse(members.error()); }
+  if (request.has_url_token) { return refuse("a session cannot begin with a token in the URL"); }
   if (members->empty()) { return token_in(request); }
   const JsonMember& member = members->front();
   if (members->size() > 1 || member.name != "token" || json_kind(member.value) != JsonKind::string) {
-    return refuse_token(R"(the body is {"token":"weir_NAME_SECRET"}, or empty if the token is in Authorization)");
+    return refuse(R"(the body is {"token":"weir_NAME_SECRET"}, or empty if the token is in Authorization)");
   }
   return json_unquoted(member.value);
 }

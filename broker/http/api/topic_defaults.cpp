@@ -26,7 +26,9 @@ std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name
       text += Pattern::is_any(level) ? "*" : level;
     }
   }
-  if (text.size() > kTopicBytesMax) { return std::unexpected(bad_request("the pattern is longer than 255 bytes")); }
+  if (text.size() > kTopicBytesMax) {
+    return std::unexpected(bad_request(values::over_limit("the pattern is longer than 255 bytes")));
+  }
   return text;
 }
 

@@ -37,8 +37,9 @@ std::expected<wire::Quota, Failure> parse_quota(std::string_view value) {
   }
   for (const JsonMember& member : json_members(value)) {
     if (member.name != "bytes" && member.name != "topics" && member.name != "tenant") {
-      return refuse("the body has an unknown member 'quota." + member.name +
-                    "'; the known members are bytes, topics and tenant");
+      return refuse(
+          values::unknown_member("quota." + member.name, "the body has an unknown member 'quota." + member.name +
+                                                             "'; the known members are bytes, topics and tenant"));
     }
     const auto number = parse_quota_number(member);
     if (!number) { return refuse("quota." + member.name + " must be " + number.error()); }

@@ -85,8 +85,8 @@ TextList parse_list(const SettingRow& row, std::string_view json) {
   }
   const std::size_t count_max = row.type == SettingRow::places ? wire::kIdPlacesMax : wire::kKeptNamesMax;
   if (texts->size() <= count_max && bytes <= wire::kSenderBytesMax) { return texts; }
-  return refuse(std::string(row.name) + " can have at most " + std::to_string(count_max) + " elements, with " +
-                std::to_string(wire::kSenderBytesMax) + " bytes together");
+  return refuse(values::over_limit(std::string(row.name) + " can have at most " + std::to_string(count_max) +
+                                   " elements, with " + std::to_string(wire::kSenderBytesMax) + " bytes together"));
 }
 
 /// Kafka's configs are left to parse_kafka_configs(), which merges them with the stored ones.
@@ -139,8 +139,9 @@ SettingTaken take_member_of(std::string_view group, const JsonMember& member, wi
     if (row.name.substr(group.size()) == member.name) { return take_setting(row, member.value, change); }
     known.append(known.empty() ? "" : ", ").append(row.name.substr(group.size()));
   }
-  return refuse("the body has an unknown member '" + std::string(group) + member.name + "'; the known members are " +
-                known.replace(known.rfind(", "), 2, " and "));
+  return refuse(values::unknown_member(std::string(group) + member.name,
+                                       "the body has an unknown member '" + std::string(group) + member.name +
+                                           "'; the known members are " + known.replace(known.rfind(", "), 2, " and ")));
 }
 
 std::string json_quoted(std::string_view text) {

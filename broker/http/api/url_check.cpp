@@ -50,7 +50,9 @@ std::optional<Response> answer_url_check(const Request& request, std::string_vie
   }
   if (const auto valid = check_topic(topic); !valid) { return to_response(bad_request(valid.error())); }
   auto text = challenge_text(std::string(challenge.value_or("")));
-  if (!text) { return to_response(bad_request("a challenge has at most 1,024 printable ASCII characters")); }
+  if (!text) {
+    return to_response(bad_request(values::over_limit("a challenge has at most 1,024 printable ASCII characters")));
+  }
   // Every response has `nosniff`, so no browser takes the text for a page or a script.
   return Response{.status = 200, .content_type = "text/plain; charset=utf-8", .body = *std::move(text)};
 }

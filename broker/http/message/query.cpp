@@ -35,8 +35,9 @@ std::string form_text(std::string_view sent) {
 
 }  // namespace
 
-std::expected<Query, std::string> Query::parse(std::string_view text, std::initializer_list<std::string_view> known,
-                                               std::initializer_list<std::string_view> repeatable) {
+std::expected<Query, values::InputError> Query::parse(std::string_view text,
+                                                      std::initializer_list<std::string_view> known,
+                                                      std::initializer_list<std::string_view> repeatable) {
   Query query;
   while (!text.empty()) {
     const auto end = text.find('&');
@@ -51,7 +52,7 @@ std::expected<Query, std::string> Query::parse(std::string_view text, std::initi
     if (std::ranges::find(known, *name) == known.end()) {
       std::string error = "unknown parameter '" + *name + "'; this route knows";
       for (const std::string_view word : known) { (error += ' ') += word; }
-      return std::unexpected(std::move(error));
+      return std::unexpected(values::InputError(values::Reason::unknown_parameter, std::move(error), *std::move(name)));
     }
     const bool may_repeat = std::ranges::find(repeatable, *name) != repeatable.end();
     if (!may_repeat && query.get(*name)) { return std::unexpected("parameter '" + *name + "' occurs twice"); }

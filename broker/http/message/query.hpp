@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/runtime/decimal.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker::http {
 
@@ -29,9 +30,9 @@ class Query {
 
   /// `text`: the part after the '?'. Each name must be in `known`, and may occur only once unless it is `repeatable`.
   /// The error names the first parameter that breaks this.
-  [[nodiscard]] static std::expected<Query, std::string> parse(std::string_view text,
-                                                               std::initializer_list<std::string_view> known,
-                                                               std::initializer_list<std::string_view> repeatable = {});
+  [[nodiscard]] static std::expected<Query, values::InputError> parse(
+      std::string_view text, std::initializer_list<std::string_view> known,
+      std::initializer_list<std::string_view> repeatable = {});
 
   /// Keeps each '+', for topics, where it is a wildcard, and for times, where it can be the sign of a zone.
   [[nodiscard]] std::optional<std::string_view> get(std::string_view name) const;

@@ -141,7 +141,9 @@ RequestParser::RequestParser(const HeadLimits& limits) : limits_(limits) {
 std::expected<std::size_t, HeadError> RequestParser::take_head(std::string_view bytes) {
   std::size_t skipped = 0;
   for (; bytes.substr(skipped).starts_with("\r\n"); skipped += 2) {
-    if (++empty_lines_ > kEmptyLinesMax) { return refused(400, "there are too many empty lines before the request"); }
+    if (++empty_lines_ > kEmptyLinesMax) {
+      return std::unexpected(HeadError{400, "there are too many empty lines before the request", Limit::request_field});
+    }
   }
   bytes.remove_prefix(skipped);
   if (bytes.empty() || bytes == "\r") { return skipped; }

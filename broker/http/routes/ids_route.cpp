@@ -33,8 +33,8 @@ std::expected<void, Failure> parse_owner(const Request& request, const Query& qu
     return std::unexpected(bad_request("owner and lease are for PUT, which claims an id, and DELETE"));
   }
   if (owner && (owner->empty() || owner->size() > wire::kOwnerBytesMax || !values::is_utf8(*owner))) {
-    return std::unexpected(
-        bad_request("owner= must have 1 to " + std::to_string(wire::kOwnerBytesMax) + " bytes of UTF-8"));
+    return std::unexpected(bad_request(
+        values::over_limit("owner= must have 1 to " + std::to_string(wire::kOwnerBytesMax) + " bytes of UTF-8")));
   }
   claim.owner = owner.value_or("");
   if (request.method == Method::delete_) {
@@ -63,12 +63,12 @@ std::expected<IdRequest, Failure> parse_id_request(const Request& request, std::
   if (publishes_as_self(request.caller, topic)) { own_source = request.caller->own_source; }
   const std::string_view source = query->get_text("source").value_or(own_source);
   if (id.empty() || id.size() > limits.id_bytes_max || !values::is_utf8(id)) {
-    return std::unexpected(
-        bad_request("id= must have 1 to " + std::to_string(limits.id_bytes_max) + " bytes of UTF-8"));
+    return std::unexpected(bad_request(
+        values::over_limit("id= must have 1 to " + std::to_string(limits.id_bytes_max) + " bytes of UTF-8")));
   }
   if (source.size() > kSourceBytesMax || !values::is_utf8(source)) {
-    return std::unexpected(
-        bad_request("source= must have at most " + std::to_string(kSourceBytesMax) + " bytes of UTF-8"));
+    return std::unexpected(bad_request(
+        values::over_limit("source= must have at most " + std::to_string(kSourceBytesMax) + " bytes of UTF-8")));
   }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }

@@ -110,7 +110,8 @@ std::expected<wire::PublishMessage, WsRefused> parse_publish_message(
     raft::Bytes message, const HttpLimits& limits, const std::function<Decision(std::size_t)>& admit) {
   auto decoded = wire::decode_client(message);
   if (!decoded) {
-    return std::unexpected(WsRefused{wire::rid_of_publish(std::move(message)), {}, bad_request(decoded.error().text)});
+    return std::unexpected(WsRefused{
+        wire::rid_of_publish(std::move(message)), {}, bad_request({decoded.error().reason, decoded.error().text})});
   }
   auto* const publish = std::get_if<wire::PublishMessage>(&*decoded);
   if (publish == nullptr) { return std::unexpected(WsRefused{{}, {}, bad_request("a client can only send Publish")}); }

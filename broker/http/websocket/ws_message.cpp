@@ -60,8 +60,8 @@ Text text_or_number(const Frame& frame, std::string_view name) {
 }
 
 /// Accepts a string, or an array of one or more. Empty if the member is missing.
-std::expected<std::vector<std::string>, std::string> texts_of(const Frame& frame, const std::string& name,
-                                                              std::size_t bytes_max = SIZE_MAX) {
+std::expected<std::vector<std::string>, values::InputError> texts_of(const Frame& frame, const std::string& name,
+                                                                     std::size_t bytes_max = SIZE_MAX) {
   std::vector<std::string> texts;
   const auto raw = frame.raw(name);
   if (!raw) { return texts; }
@@ -72,16 +72,19 @@ std::expected<std::vector<std::string>, std::string> texts_of(const Frame& frame
       return std::unexpected("'" + name + "' must be a string or an array of them");
     }
     if (texts.emplace_back(json_unquoted(element)).size() > bytes_max) {
-      return std::unexpected("'" + name + "' has at most " + std::to_string(bytes_max) + " bytes, as in an event");
+      return std::unexpected(
+          values::over_limit("'" + name + "' has at most " + std::to_string(bytes_max) + " bytes, as in an event"));
     }
   }
   if (texts.empty()) { return std::unexpected("'" + name + "' is empty"); }
   return texts;
 }
 
-std::expected<void, std::string> only_members(const Frame& frame, std::string_view known) {
+std::expected<void, values::InputError> only_members(const Frame& frame, std::string_view known) {
   for (const JsonMember& member : frame.members) {
-    if (!known.contains(' ' + member.name + ' ')) { return std::unexpected("unknown member '" + member.name + "'"); }
+    if (!known.contains(' ' + member.name + ' ')) {
+      return std::unexpected(values::unknown_member(member.name, "unknown member '" + member.name + "'"));
+    }
   }
   return {};
 }
@@ -104,7 +107,7 @@ std::expected<void, std::string> take_range(ReadQuery& plan, const Frame& frame,
   return check_range(plan.from, plan.until, *plan.selector);
 }
 
-std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Frame& frame) {
+std::expected<void, values::InputError> take_choices(WsSubscribe& subscribe, const Frame& frame) {
   ReadQuery& plan = subscribe.plan;
   const auto keys = texts_of(frame, "key", kKeyBytesMax);
   const auto headers = texts_of(frame, "header", kKeptHeaderBytesMax + 1);  // with the colon
@@ -114,11 +117,9 @@ std::expected<void, std::string> take_choices(WsSubscribe& subscribe, const Fram
   if (!data) { return std::unexpected(data.error()); }
   if (*data && **data != "base64") { return std::unexpected("'data' can only be base64"); }
   if (*data) { plan.data = DataForm::base64; }
-  for (const auto& [name, slot] : {std::pair{"credit", &subscribe.credit}}) {
-    const auto raw = frame.raw(name);
-    if (!raw) { continue; }
-    *slot = json_unsigned(*raw);
-    if (!*slot) { return std::unexpected("'" + std::string(name) + "' must be a whole number"); }
+  if (const auto raw = frame.raw("credit")) {
+    subscribe.credit = json_unsigned(*raw);
+    if (!subscribe.credit) { return std::unexpected("'credit' must be a whole number"); }
   }
   if (const auto raw = frame.raw("limit")) {
     const auto limit = json_unsigned(*raw);
@@ -138,7 +139,7 @@ WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::u
   if (!selector) { return frame.refuse(bad_request(std::move(selector.error()))); }
   WsSubscribe subscribe{*frame.sid, websocket_plan(limits), std::nullopt, frame.rid};
   subscribe.plan.selector = std::move(*selector);
-  std::expected<void, std::string> taken;
+  std::expected<void, values::InputError> taken;
   if (const auto partition = frame.raw("partition")) { taken = take_partition(subscribe.plan, *partition); }
   if (taken) { taken = take_range(subscribe.plan, frame, now_ms); }
   if (taken) { taken = take_choices(subscribe, frame); }
@@ -193,7 +194,9 @@ WsOperation parse_claim(const Frame& frame, const Lineage& lineage, const HttpLi
   auto texts = claim_members(
       frame, {"group", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "claim_id", "data"});
   const auto topics = texts_of(frame, "topic");
-  if (!texts || !topics) { return frame.refuse(bad_request(texts ? topics.error() : texts.error())); }
+  if (!texts || !topics) {
+    return frame.refuse(bad_request(texts ? topics.error() : values::InputError(texts.error())));
+  }
   auto claim = claim_of((*texts)["group"], *topics, *texts, lineage, limits, now_ms);
   if (!claim) { return frame.refuse(std::move(claim.error())); }
   return WsClaim{frame.rid, *std::move(claim)};
@@ -238,9 +241,7 @@ WsOperation parse_lease(const Frame& frame, std::string_view op, const HttpLimit
     }
     texts["count"] = kind == JsonKind::string ? json_unquoted(*count) : std::string(*count);
   }
-  if (auto checked = check_group(texts["group"]); !checked) {
-    return frame.refuse(bad_request(std::move(checked.error())));
-  }
+  if (const auto valid = check_group(texts["group"]); !valid) { return frame.refuse(bad_request(valid.error())); }
   auto change = renews ? renewal_of(texts["group"], texts["lease"], texts["for"])
                        : nack_of(texts["group"], texts["lease"], texts["delay"], texts["reason"], texts["count"]);
   if (!change) { return frame.refuse(std::move(change.error())); }
@@ -253,8 +254,8 @@ WsOperation parse_batch(const Frame& frame, const Lineage& lineage, const HttpLi
   if (!known) { return frame.refuse(bad_request(known.error())); }
   auto key = text_of(frame, "idempotency_key");
   if (!key || key->value_or("").size() > limits.id_bytes_max) {
-    return frame.refuse(
-        bad_request("'idempotency_key' must be a string of at most " + std::to_string(limits.id_bytes_max) + " bytes"));
+    return frame.refuse(bad_request(values::over_limit("'idempotency_key' must be a string of at most " +
+                                                       std::to_string(limits.id_bytes_max) + " bytes")));
   }
   const auto next = next_members(frame);
   if (!next) { return frame.refuse(bad_request(next.error())); }
@@ -286,7 +287,7 @@ std::optional<std::uint64_t> parse_id(std::string_view text) {
 
 /// Refuses a frame that is not valid JSON, with the `rid` and `sid` that can be read of it. If the ends of its values
 /// cannot all be found, they may still be among its first members.
-WsRefused refuse_invalid(std::string_view text, std::string fault) {
+WsRefused refuse_invalid(std::string_view text, values::InputError fault) {
   WsRefused refused{{}, {}, bad_request(std::move(fault))};
   for (const std::size_t count_max : {64U, 3U, 2U, 1U}) {
     const auto members = values::json_members(text, count_max);
@@ -377,7 +378,8 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   if (*op == "ping") { return WsPing{frame->rid}; }
   if (*op == "auth") { return parse_auth(*frame); }
   return frame->refuse(bad_request(
-      "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub, ping and auth"));
+      {values::Reason::unknown_op,
+       "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub, ping and auth"}));
 }
 
 std::string subscribed_frame(std::uint64_t sid, std::string_view cursor, std::string_view node) {

@@ -167,7 +167,7 @@ Refusal refusal_of(const Written& refused, Asked asked) {
     error = (by_cluster == nullptr ? std::nullopt : producer_error(by_cluster->kind))
                 .value_or(produce_error(failure.kind, Error::invalid_record));
   }
-  return {.error = error, .text = std::move(failure.detail)};
+  return {.error = error, .text = std::move(failure.detail), .reason = failure.reason};
 }
 
 asio::awaitable<Written> write_request(Call call, WriteRequest request) {

@@ -78,7 +78,9 @@ void Producing::refuse(std::size_t number, Refusal refusal) {
   if (const auto& ticket = batches_[number].ticket) { call_.connection->state().unconfirmed.refused(ticket->order); }
   ClientSession& session = call_.connection->session();
   if (refusal.error == Error::message_too_large) { session.report(too_large(refusal.text.value_or(""))); }
-  if (refusal.error == Error::invalid_record) { session.report(bad_request(refusal.text.value_or(""))); }
+  if (refusal.error == Error::invalid_record) {
+    session.report(bad_request({refusal.reason, refusal.text.value_or("")}));
+  }
   report(number, std::move(refusal));
 }
 

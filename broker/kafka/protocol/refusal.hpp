@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/kafka/protocol/fields.hpp"
+#include "values/reason.hpp"
 
 namespace weir::broker::kafka {
 
@@ -28,6 +29,7 @@ struct Refusal {
   std::vector<RecordError> records = {};  ///< of a record batch; by rising index
   /// Not for the client: the batch has a copied id, and must be read again with its topic's setting for those.
   bool needs_topic = false;
+  values::Reason reason = values::Reason::none;  ///< not for the client either
 };
 
 /// Keeps at most `left` of them, and counts those off.
@@ -37,8 +39,9 @@ inline void keep_record_errors(Refusal& refusal, std::size_t& left) {
   left -= refusal.records.size();
 }
 
-[[nodiscard]] inline std::unexpected<Refusal> refused(Error error, std::string text) {
-  return std::unexpected(Refusal{.error = error, .text = std::move(text)});
+[[nodiscard]] inline std::unexpected<Refusal> refused(Error error, std::string text,
+                                                      values::Reason reason = values::Reason::none) {
+  return std::unexpected(Refusal{.error = error, .text = std::move(text), .reason = reason});
 }
 
 }  // namespace weir::broker::kafka

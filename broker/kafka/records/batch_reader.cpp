@@ -133,6 +133,7 @@ struct BatchHead {
   ByteReader in(records);
   Record record;
   std::vector<RecordError> invalid;
+  values::Reason first_reason = values::Reason::none;
   for (std::int32_t i = 0; i < head.count && invalid.size() < kRecordErrorsMax; ++i) {
     if (!take_record(in, head.base_time_ms, record)) {
       return refused(Error::invalid_record, "record " + std::to_string(i) + " is malformed");
@@ -142,6 +143,7 @@ struct BatchHead {
     if (taken) {
       builder.add(event.view());
     } else if (taken.error().error == Error::invalid_record) {
+      if (invalid.empty()) { first_reason = taken.error().reason; }
       invalid.push_back({.index = i, .text = std::move(taken.error().text)});
     } else {
       taken.error().text = record_text(i, taken.error().text);
@@ -150,8 +152,10 @@ struct BatchHead {
   }
   if (!invalid.empty()) {
     std::string text = record_text(invalid.front().index, invalid.front().text);
-    return std::unexpected(
-        Refusal{.error = Error::invalid_record, .text = std::move(text), .records = std::move(invalid)});
+    return std::unexpected(Refusal{.error = Error::invalid_record,
+                                   .text = std::move(text),
+                                   .records = std::move(invalid),
+                                   .reason = first_reason});
   }
   if (!in.rest().empty()) { return refused(Error::invalid_record, "the batch has more records than it says"); }
   auto request = builder.finish();

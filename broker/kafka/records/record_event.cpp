@@ -50,12 +50,15 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 [[nodiscard]] std::unexpected<Refusal> record_too_large(Error error, const char* what, std::size_t bytes,
                                                         std::size_t bytes_max) {
   return refused(
-      error, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes, not " + std::to_string(bytes));
+      error, std::string(what) + " has at most " + std::to_string(bytes_max) + " bytes, not " + std::to_string(bytes),
+      values::Reason::field_limit);
 }
 
 [[nodiscard]] std::unexpected<Refusal> too_many_headers() {
-  return refused(Error::invalid_record, "a record has at most " + std::to_string(kKeptHeadersMax) +
-                                            " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes");
+  return refused(Error::invalid_record,
+                 "a record has at most " + std::to_string(kKeptHeadersMax) + " headers, together " +
+                     std::to_string(kKeptHeaderBytesMax) + " bytes",
+                 values::Reason::field_limit);
 }
 
 /// Programs copy all headers of an input to what they derive from it. With its input's route, a derived event would
@@ -103,9 +106,10 @@ std::expected<void, Refusal> RecordEvent::take_id(const Record& record) {
       values::is_utf8(event_.id) && values::is_utf8(event_.source)) {
     return {};
   }
-  return refused(Error::invalid_record, "weir-id and weir-source are UTF-8, of at most " +
-                                            std::to_string(limits_.id_bytes_max) + " and " +
-                                            std::to_string(kSourceBytesMax) + " bytes");
+  return refused(Error::invalid_record,
+                 "weir-id and weir-source are UTF-8, of at most " + std::to_string(limits_.id_bytes_max) + " and " +
+                     std::to_string(kSourceBytesMax) + " bytes",
+                 values::Reason::field_limit);
 }
 
 /// Of a record whose id is ignored, no `weir-id` is stored: the next fetch would make it an id again.

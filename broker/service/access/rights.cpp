@@ -77,7 +77,7 @@ std::expected<void, std::string> check_pattern(Verb verb, std::string_view patte
   if (verb == Verb::transaction) { return check_transaction_pattern(pattern); }
   if (verb != Verb::group) {
     const auto parsed = Pattern::parse(pattern);
-    if (!parsed) { return std::unexpected(parsed.error()); }
+    if (!parsed) { return std::unexpected(parsed.error().text); }
     return {};
   }
   const std::string_view begin = pattern.substr(0, pattern.size() - (pattern.ends_with('*') ? 1 : 0));

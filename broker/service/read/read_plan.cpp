@@ -8,10 +8,11 @@
 
 namespace weir::broker {
 
-std::expected<std::shared_ptr<const Selector>, std::string> parse_selector(
+std::expected<std::shared_ptr<const Selector>, values::InputError> parse_selector(
     const std::vector<std::string_view>& patterns) {
   if (patterns.size() > kPatternsMax) {
-    return std::unexpected("one reader can name at most " + std::to_string(kPatternsMax) + " patterns");
+    return std::unexpected(
+        values::over_limit("one reader can name at most " + std::to_string(kPatternsMax) + " patterns"));
   }
   auto selector = std::make_shared<Selector>();
   for (const std::string_view text : patterns) {

@@ -15,6 +15,7 @@
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/reading/event_filter.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "values/input_error.hpp"
 
 namespace weir::broker {
 
@@ -81,7 +82,7 @@ inline constexpr std::size_t kFilterHeadersMax = 16;
 /// The most events for `key=K&from=-N`. The search holds the position of each.
 inline constexpr std::uint64_t kLastOfKeyMax = 100'000;
 
-[[nodiscard]] std::expected<std::shared_ptr<const Selector>, std::string> parse_selector(
+[[nodiscard]] std::expected<std::shared_ptr<const Selector>, values::InputError> parse_selector(
     const std::vector<std::string_view>& patterns);
 
 /// Rejects offsets that must be times since 1970, as they lie far beyond the topic's next offset, `next`: the reader

@@ -183,8 +183,8 @@ asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<C
   const std::uint64_t last_count = last == nullptr ? 0 : last->count;
   const auto single_key = plan.filter ? plan.filter->single_key() : std::nullopt;
   if (single_key && last_count > kLastOfKeyMax) {
-    co_return std::unexpected(
-        bad_request("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events"));
+    co_return std::unexpected(bad_request(
+        values::over_limit("with a key, from=-N can ask for at most " + std::to_string(kLastOfKeyMax) + " events")));
   }
   const bool counts_back = plan.has_until() && (last_count > 0 || plan.is_backward());
   if (counts_back) {

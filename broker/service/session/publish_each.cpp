@@ -11,7 +11,6 @@
 
 #include "broker/core/state/query/same_content.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
-#include "broker/core/state/tables/schedule/key_timers.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "broker/service/session/client_session.hpp"
@@ -285,7 +284,7 @@ void EachPublisher::refuse_behind_last() {
 
 /// All new ones are refused, although a few of them might still fit.
 void EachPublisher::refuse_beyond_quota(const wire::Refused& no_capacity) {
-  const bool is_of_ttls = KeyTimers::has_refused(no_capacity);
+  const bool is_of_ttls = no_capacity.reason == values::Reason::ttl_table_full;
   for (const std::uint32_t ordinal : candidates()) {
     const bool is_delayed = events_.topics()[events_.topic_number(ordinal)] == kScheduleTopic;
     const bool needs_row = is_of_ttls ? !is_delayed && events_.mark(ordinal, values::kTtlMark).has_value() : is_delayed;

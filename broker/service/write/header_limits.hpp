@@ -12,6 +12,7 @@
 #include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "broker/service/limits.hpp"
 #include "values/event_marks.hpp"
+#include "values/input_error.hpp"
 #include "values/mirror_headers.hpp"
 #include "values/stored_header.hpp"
 
@@ -32,7 +33,7 @@ inline constexpr auto kAddedHeaders = std::to_array<std::string_view>(
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
 /// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own. Marks take none.
-std::expected<void, std::string> check_header_room(const auto& headers) {
+std::expected<void, values::InputError> check_header_room(const auto& headers) {
   constexpr std::size_t kNotesMax = 4;
   std::size_t count = 0;
   std::size_t bytes = 0;
@@ -55,8 +56,8 @@ std::expected<void, std::string> check_header_room(const auto& headers) {
       count + notes <= kKeptHeadersMax + kNotesMax) {
     return {};
   }
-  return std::unexpected("an event stores at most " + std::to_string(kKeptHeadersMax) + " headers, together " +
-                         std::to_string(kKeptHeaderBytesMax) + " bytes");
+  return std::unexpected(values::over_limit("an event stores at most " + std::to_string(kKeptHeadersMax) +
+                                            " headers, together " + std::to_string(kKeptHeaderBytesMax) + " bytes"));
 }
 
 }  // namespace weir::broker

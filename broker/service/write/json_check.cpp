@@ -239,7 +239,7 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
     return JsonFault{JsonFaultKind::cut, text.empty() ? "not JSON: it is empty" : "not JSON: it ends inside a value"};
   }
   if (ec == boost::json::error::too_deep) {
-    return JsonFault{JsonFaultKind::malformed, "not JSON " + at + ": too deep"};
+    return JsonFault{JsonFaultKind::too_deep, "not JSON " + at + ": too deep"};
   }
   const std::string_view rest = text.substr(size);
   if (!ec) {
@@ -258,9 +258,9 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
                    "not JSON " + at + excerpt(rest) + ": " + (advice.empty() ? ec.message() : std::string(advice))};
 }
 
-std::expected<void, std::string> check_json(std::string_view text, std::size_t depth_max) {
+std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max) {
   auto fault = find_json_fault(text, depth_max);
-  if (fault) { return std::unexpected(std::move(fault->text)); }
+  if (fault) { return std::unexpected(fault->error()); }
   return {};
 }
 

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include "values/input_error.hpp"
+
 namespace weir::broker {
 
 /// The kind of fault, for callers that know its likely cause.
@@ -17,16 +19,20 @@ enum class JsonFaultKind : std::uint8_t {
   malformed = 1,
   cut = 2,       ///< the text ends inside a value
   followed = 3,  ///< another value may follow
+  too_deep = 4,
 };
 struct JsonFault {
   JsonFaultKind kind = JsonFaultKind::malformed;
   std::string text;  ///< what is wrong, where, and what to write instead
+
+  [[nodiscard]] values::InputError error() const {
+    return {kind == JsonFaultKind::too_deep ? values::Reason::field_limit : values::Reason::none, text};
+  }
 };
 
 [[nodiscard]] std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max);
 /// The same result without the fast path (usual_json.hpp). This function defines what is accepted.
 [[nodiscard]] std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max);
-/// The error is the fault's text.
-[[nodiscard]] std::expected<void, std::string> check_json(std::string_view text, std::size_t depth_max);
+[[nodiscard]] std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max);
 
 }  // namespace weir::broker

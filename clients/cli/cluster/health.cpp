@@ -27,10 +27,10 @@ ExitCode run_health(const std::string& address) {
   const auto probe = [&] {
     return client::HttpConnection(*endpoint, {}, anybody).exchange({.target = "/healthz"}, deadline);
   };
-  // A port that speaks HTTPS says so in plain HTTP. It is healthy only if it also completes a handshake.
+  // A port that speaks HTTPS responds to plain HTTP with 400. It is healthy only if it also completes a handshake.
   endpoint->is_tls = false;
   auto answer = probe();
-  if (answer && answer->status == 400 && answer->body.contains("this port speaks HTTPS")) {
+  if (answer && answer->status == 400) {
     endpoint->is_tls = true;
     answer = probe();
   }

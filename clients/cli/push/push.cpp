@@ -157,14 +157,14 @@ client::Result<void> check_push_times(const PushOptions& options) {
 
 client::Result<outgoing::Server> push_server(const PushOptions& options, const values::Url& url) {
   auto proxy = outgoing::read_proxy(options.endpoint_proxy);
-  if (!proxy) { return client::failure(client::errc::bad_argument, "--endpoint-proxy " + proxy.error()); }
+  if (!proxy) { return client::failure(client::errc::bad_argument, "--endpoint-proxy " + proxy.error().text); }
   outgoing::Server server{.address = url.server, .authority = url.authority, .proxy = *std::move(proxy)};
   if (!url.is_tls) {
     if (options.endpoint_ca.empty()) { return server; }
     return client::failure(client::errc::bad_argument, "--endpoint-ca needs an https:// URL");
   }
   const auto trust = tls::client_context(std::string(values::bare(options.endpoint_ca)));
-  if (!trust) { return client::failure(client::errc::bad_argument, "--endpoint-ca: " + trust.error()); }
+  if (!trust) { return client::failure(client::errc::bad_argument, "--endpoint-ca: " + trust.error().text); }
   server.trust = *trust;
   return server;
 }
@@ -172,7 +172,7 @@ client::Result<outgoing::Server> push_server(const PushOptions& options, const v
 client::Result<PushEndpoint::Options> push_endpoint_options(const PushOptions& options) {
   const auto url = values::parse_url(options.url);
   if (!url) {
-    const std::string advice = url.error().contains("password") ? "; put Authorization into --headers-file" : "";
+    const std::string advice = options.url.contains('@') ? "; put Authorization into --headers-file" : "";
     return client::failure(client::errc::bad_argument, "the URL " + url.error() + advice);
   }
   auto server = push_server(options, *url);

@@ -18,7 +18,7 @@ using ::testing::StartsWith;
 /// `SERVER HOST-HEADER BUCKET ROOT|PREFIX REGION`, or the error.
 std::string located(const BucketSettings& settings, const Variables& variables = {}) {
   const auto at = locate_bucket(settings, environment_of(variables));
-  if (!at) { return at.error(); }
+  if (!at) { return at.error().text; }
   return at->server.text() + ' ' + at->authority + ' ' + at->bucket + ' ' + at->root + '|' + at->prefix + ' ' +
          at->region;
 }

@@ -29,7 +29,7 @@ std::string parsed(const std::string& text, const std::string& profile = "") {
 
 std::string opened(const std::string& file, const Variables& variables) {
   const auto source = CredentialSource::open({.credentials_file = file}, environment_of(variables));
-  return source ? text_of((*source)->current()) : source.error();
+  return source ? text_of((*source)->current()) : source.error().text;
 }
 
 std::string key_lines(const std::string& id) {
@@ -128,7 +128,7 @@ TEST_F(CredentialsFile, ThatOfAwsConfigGivesRegionAndServerUnlessVariablesDo) {
   Variables variables{{"AWS_CONFIG_FILE", file_}};
   const auto place = [&variables] {
     const auto at = locate_bucket({.url = "s3://b"}, environment_of(variables));
-    return at ? at->region + ' ' + at->authority : at.error();
+    return at ? at->region + ' ' + at->authority : at.error().text;
   };
   EXPECT_EQ(place(), "us-east-1 b.s3.us-east-1.amazonaws.com") << "the file need not exist";
   save("[default]\nsqs =\n  endpoint_url = https://queue.example\nregion = eu-west-1\n");
@@ -151,7 +151,7 @@ TEST_F(CredentialsFile, OrBothVariablesMustExist) {
 TEST_F(CredentialsFile, AWebIdentityNeedsARoleATokenAndASafeService) {
   const auto refusal = [](const Variables& variables) {
     const auto source = CredentialSource::open({.url = "https://127.0.0.1/b"}, environment_of(variables));
-    return source ? "(no error)" : source.error();
+    return source ? "(no error)" : source.error().text;
   };
   Variables variables{{"AWS_WEB_IDENTITY_TOKEN_FILE", file_}};
   EXPECT_THAT(refusal(variables), HasSubstr("needs AWS_ROLE_ARN"));

@@ -20,7 +20,7 @@ ConfigSources given(const Flags& flags) {
 
 std::string refusal_of(const Flags& flags) {
   const auto loaded = load_config(given(flags));
-  return loaded ? "(no error)" : loaded.error();
+  return loaded ? "(no error)" : loaded.error().text;
 }
 
 TEST(BucketSettings, AgesMayBeZeroOrShort) {

@@ -90,7 +90,7 @@ void NodeFixture::make(storage::Identity identity, raft::Recovered recovered) {
   config.random.seed = 7;
   adapt(config);
   NodeEvents events;
-  events.damaged = [this](const std::string& why) { damages.push_back(why); };
+  events.damaged = [this](const storage::Error& error) { damages.push_back(error.text); };
   events.resync = [this](const std::string& why) { resyncs.push_back(why); };
   events.rejoin = [this](const std::string& why) { rejoins.push_back(why); };
   events.notice = [this](const std::string& text) { notices.push_back(text); };

@@ -342,7 +342,7 @@ Selector selector_of(const std::vector<std::string>& patterns) {
   Selector selector;
   for (const auto& text : patterns) {
     auto pattern = Pattern::parse(text);
-    if (!pattern) { throw std::runtime_error(pattern.error()); }
+    if (!pattern) { throw std::runtime_error(pattern.error().text); }
     selector.patterns.push_back(*std::move(pattern));
   }
   return selector;

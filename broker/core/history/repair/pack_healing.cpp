@@ -240,7 +240,9 @@ void PackHealing::round_failed(const storage::Error& error) {
   const auto voters = std::ranges::count(members_.all(), wire::MemberKind::voter, &wire::Member::kind);
   if (damage.blocks == Blocks::node && error.code == storage::Errc::damaged &&
       2 * round.voters_past_it > static_cast<std::size_t>(voters)) {
-    life_.fail({.code = storage::Errc::damaged, .text = what + "; this node cannot go on without it: " + error.text});
+    storage::Error fatal = error;
+    fatal.text.insert(0, what + "; this node cannot go on without it: ");
+    life_.fail(fatal);
   } else if (damage.rounds.failures() == kRoundsOfPatience) {
     life_.notice(what + "; whatever needs it waits, and this node keeps trying: " + error.text);
   }

@@ -31,8 +31,8 @@ constexpr std::size_t kReleasesMax = 16;
 
 wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace place, const Past& past) {
   if (!tables_.topics.remembers_ids(asked.topic)) {
-    return refused_claim(wire::RefusalKind::conflict,
-                         "topic '" + asked.topic + "' remembers no ids (its dedup is off)");
+    return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' remembers no ids (its dedup is off)",
+                         values::Reason::dedup_off);
   }
   const storage::IdHash hash = hash_of(asked.topic, id_in(asked));
   const auto found = IdSearch(*this).match(hash, asked.topic, id_in(asked), past);

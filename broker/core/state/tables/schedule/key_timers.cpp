@@ -24,9 +24,11 @@ bool KeyTimers::has_any_of(TopicId topic) const {
 
 std::optional<wire::Refused> KeyTimers::refuse(std::uint64_t bytes) const {
   if (bytes_ + bytes <= bytes_max_) { return std::nullopt; }
-  wire::Refused refused =
-      wire::refusal(wire::RefusalKind::quota, std::to_string(queue_.size()) + kNoRoom +
-                                                  "; nothing was stored: wait until some have expired, or delete some");
+  wire::Refused refused = wire::refusal(wire::RefusalKind::quota,
+                                        std::to_string(queue_.size()) +
+                                            " keys have a ttl, and there is no room for more"
+                                            "; nothing was stored: wait until some have expired, or delete some",
+                                        values::Reason::ttl_table_full);
   refused.names_no_event = true;
   return refused;
 }

@@ -54,8 +54,6 @@ class KeyTimers {
   [[nodiscard]] const Timer* find(TopicId topic, std::string_view key) const { return table_.find(Key(topic, key)); }
   /// Why so much more does not fit; nothing if it does.
   [[nodiscard]] std::optional<wire::Refused> refuse(std::uint64_t bytes) const;
-  /// Whether a refusal for want of room is that one. Between members, only its text says so.
-  [[nodiscard]] static bool has_refused(const wire::Refused& refused) { return refused.detail.contains(kNoRoom); }
 
   void put(const Key& key, const Timer& timer);
   void erase(const Key& key);
@@ -78,8 +76,6 @@ class KeyTimers {
   [[nodiscard]] bool restore(ImageReader& image);
 
  private:
-  static constexpr const char* kNoRoom = " keys have a ttl, and there is no room for more";
-
   /// A node of each of the two maps, and the allocator's rounding of the key.
   static constexpr std::uint64_t kRowBytes = 192;
 

@@ -84,7 +84,7 @@ wire::SenderSettings Defaults::in_force(std::string_view topic, wire::SenderSett
 wire::Outcome Defaults::change(const wire::TopicChange& asked) {
   using Action = wire::TopicAction;
   auto pattern = Pattern::parse_stored(asked.topic);
-  if (!pattern) { return wire::refusal(wire::RefusalKind::malformed, std::move(pattern.error())); }
+  if (!pattern) { return wire::refusal(wire::RefusalKind::malformed, pattern.error().text, pattern.error().reason); }
   const Row* const known = find(asked.topic);
   if (known == nullptr && (asked.action == Action::remove || asked.action == Action::change)) {
     const char* const hint = asked.action == Action::remove ? "; topics are removed one by one, by name" : "";

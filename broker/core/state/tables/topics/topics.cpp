@@ -201,7 +201,8 @@ std::optional<wire::Refused> Topics::check_partitions(const wire::TopicChange& a
     return wire::refusal(wire::RefusalKind::malformed, "partitions are set for each topic, not for a pattern");
   }
   if (asked.partitions > 1 && asked.topic.size() + values::kPartitionSuffixBytesMax > kTopicBytesMax) {
-    return wire::refusal(wire::RefusalKind::malformed, "the name of a topic with partitions has at most 251 bytes");
+    return wire::refusal(wire::RefusalKind::malformed, "the name of a topic with partitions has at most 251 bytes",
+                         values::Reason::field_limit);
   }
   const std::uint32_t count = partition_count(asked.topic);
   if (asked.partitions >= count) { return std::nullopt; }

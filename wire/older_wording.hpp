@@ -1,0 +1,20 @@
+// Members of release 0.4.0 send no reason with a refusal. Pure: no thread rule.
+#pragma once
+
+#include <string_view>
+
+#include "values/reason.hpp"
+
+namespace weir::wire {
+
+/// The reasons that change what a member does, by the words of that release. It looks for these words too, so they
+/// must stay until it can no longer be a member.
+[[nodiscard]] inline values::Reason reason_in_older_wording(std::string_view text) {
+  using enum values::Reason;
+  if (text.contains("' remembers no ids (its dedup is off)")) { return dedup_off; }
+  if (text.contains("' is or was compacted, and keeps the latest event of a key")) { return latest_of_key; }
+  if (text.contains(" keys have a ttl, and there is no room for more")) { return ttl_table_full; }
+  return text.contains("' comes with another data folder than the member of that name") ? other_incarnation : none;
+}
+
+}  // namespace weir::wire
