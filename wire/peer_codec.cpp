@@ -65,7 +65,7 @@ struct Encoder {
     const auto refusal = builder.CreateString(welcome.refusal.data(), size);
     return table(FrameType::welcome, builder,
                  fbs::CreateWelcome(builder, create(builder, welcome.hello), refusal, welcome.older_copy,
-                                    welcome.replaced_at.value));
+                                    welcome.replaced_at.value, static_cast<std::uint8_t>(welcome.reason)));
   }
   EncodedFrame operator()(const FirstConfig& found) const {
     FlatBufferBuilder builder;
@@ -207,7 +207,7 @@ std::expected<Welcome, Error> decode_welcome(const Payload& payload) {
                  .refusal = std::string(refusal),
                  .older_copy = table->older_copy(),
                  .replaced_at = raft::Index{table->replaced_at()},
-                 .reason = reason_in_older_wording(refusal)};
+                 .reason = received_reason(table->reason(), refusal)};
 }
 
 std::expected<FirstConfig, Error> decode_found(Payload& payload) {

@@ -52,6 +52,13 @@ TEST(PeerMessage, ARefusalSaysWhatBecameOfTheCallersData) {
   EXPECT_FALSE(round_trip(impossible));
 }
 
+TEST(PeerMessage, AReasonComesBackWhateverTheTextSays) {
+  const ForwardReply reply{1, 2, refusal(RefusalKind::conflict, "xyzzy", values::Reason::dedup_off)};
+  EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply));
+  const Welcome welcome{.hello = hello(), .refusal = "xyzzy", .reason = values::Reason::other_incarnation};
+  EXPECT_EQ(round_trip(welcome).value(), PeerMessage(welcome));
+}
+
 TEST(PeerMessage, TheWordsOfAMemberThatSendsNoReasonStandForOne) {
   using values::Reason;
   const std::pair<const char*, Reason> texts[] = {
