@@ -72,7 +72,7 @@ void PeerDialler::end_plain() {
 void PeerDialler::dial_at(const std::vector<Endpoint>& addresses) {
   const std::vector<Endpoint> before = std::exchange(addresses_, addresses);
   if (addresses_.empty()) {
-    last_failures_.clear();
+    pause_.cancel();
     end_session("it is no longer dialled");
     return;
   }
@@ -95,12 +95,7 @@ void PeerDialler::take_next_address() {
 }
 
 asio::awaitable<void> PeerDialler::run(std::shared_ptr<PeerDialler> self) {
-  while (!self->port_->stopping) {
-    if (self->addresses_.empty()) {
-      self->pause_.expires_at(asio::steady_timer::time_point::max());
-      co_await self->pause_.async_wait(kAwait);
-      continue;
-    }
+  while (!self->port_->stopping && !self->addresses_.empty()) {
     const Endpoint address = self->peer_.raft;
     self->socket_ = std::make_shared<PeerSocket>(tcp::socket(self->port_->io));
     self->choice_.begin(self->port_->proof);
@@ -117,10 +112,12 @@ asio::awaitable<void> PeerDialler::run(std::shared_ptr<PeerDialler> self) {
     if (held) { self->backoff_ = self->port_->config.backoff_min; }
     self->is_up_ = false;
     self->drop_queue();
+    if (self->addresses_.empty()) { break; }
     self->pause_.expires_after(self->next_pause());
     co_await self->pause_.async_wait(kAwait);
   }
   self->drop_queue();
+  asio::post(self->port_->core, [port = self->port_, id = self->id_] { port->remove_outlet(id); });
 }
 
 asio::awaitable<std::string> PeerDialler::session(std::shared_ptr<PeerDialler> self) {

@@ -35,7 +35,7 @@ class PeerDialler : public std::enable_shared_from_this<PeerDialler> {
   void dial_now();
   /// The member has called and proved itself. If this node speaks to it in plain, it dials again.
   void end_plain();
-  /// As PeerNetwork::dial().
+  /// As PeerNetwork::dial(). Without an address, this dialler ends and its port removes it.
   void dial_at(const std::vector<Endpoint>& addresses);
   /// Sends in order, except that bulk may be overtaken. Drops the messages if there is no connection.
   void send(const std::vector<OutboundMessage>& messages);

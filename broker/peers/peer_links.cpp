@@ -6,7 +6,6 @@
 #include "broker/peers/peer_dialler.hpp"
 #include "broker/peers/peer_listener.hpp"
 #include "broker/peers/peer_port.hpp"
-#include "wire/config_entry.hpp"
 
 namespace weir::broker {
 
@@ -18,13 +17,7 @@ class PeerLinks::Impl {
        AfterTurn after_turn)
       : port(std::make_shared<PeerPort>(std::move(config), std::move(io), std::move(core), log, std::move(after_turn))),
         listener(std::make_shared<PeerListener>(port)) {
-    for (const Peer& peer : port->config.peers) { add(peer); }
-  }
-  void add(const Peer& peer) const {
-    PeerPort::Outlet& outlet = port->outlets[wire::node_id(peer.name)];
-    outlet.name = peer.name;
-    outlet.queued_bytes = std::make_shared<QueuedBytes>(0);
-    outlet.dialler = std::make_shared<PeerDialler>(port, peer, outlet.queued_bytes);
+    for (const Peer& peer : port->config.peers) { port->add_outlet(peer); }
   }
   // Diallers and port own each other, so break the cycle.
   ~Impl() { port->outlets.clear(); }
@@ -60,24 +53,11 @@ void PeerLinks::start(PeerHandler& handler) {
 }
 
 void PeerLinks::dial(const std::string& node, const std::vector<std::string>& addresses) {
-  PeerPort& port = *impl_->port;
   std::vector<Endpoint> endpoints;
   for (const std::string& address : addresses) {
     if (auto endpoint = values::parse_address(address)) { endpoints.push_back(*std::move(endpoint)); }
   }
-  const raft::NodeId id = wire::node_id(node);
-  const bool is_new = !port.outlets.contains(id);
-  if (is_new && endpoints.empty()) { return; }
-  if (is_new) { impl_->add({.name = node, .raft = endpoints.front()}); }
-  PeerPort::Outlet& outlet = port.outlets.at(id);
-  if (endpoints.empty()) { outlet.why_down.clear(); }
-  // Without a handler, it starts with the others, or this node is stopping.
-  const bool starts = is_new && port.handler != nullptr;
-  asio::post(port.io, [impl = impl_, dialler = outlet.dialler, endpoints = std::move(endpoints), starts] {
-    if (impl->port->stopping) { return; }
-    dialler->dial_at(endpoints);
-    if (starts) { dialler->start(); }
-  });
+  impl_->port->dial(node, std::move(endpoints));
 }
 
 void PeerLinks::disconnect(raft::NodeId node) {

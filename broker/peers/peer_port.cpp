@@ -78,6 +78,42 @@ PeerPort::PeerPort(PeerLinksConfig the_config, asio::any_io_executor the_io, asi
   has_proof = proof != nullptr;
 }
 
+void PeerPort::add_outlet(const Peer& peer) {
+  Outlet& outlet = outlets[wire::node_id(peer.name)];
+  outlet.name = peer.name;
+  outlet.queued_bytes = std::make_shared<QueuedBytes>(0);
+  outlet.dialler = std::make_shared<PeerDialler>(shared_from_this(), peer, outlet.queued_bytes);
+}
+
+void PeerPort::dial(const std::string& name, std::vector<Endpoint> addresses) {
+  const raft::NodeId id = wire::node_id(name);
+  const bool is_new = !outlets.contains(id);
+  if (is_new && addresses.empty()) { return; }
+  if (is_new) { add_outlet({.name = name, .raft = addresses.front()}); }
+  Outlet& outlet = outlets.at(id);
+  if (outlet.next_addresses) {
+    outlet.next_addresses = std::move(addresses);
+    return;
+  }
+  if (addresses.empty()) {
+    outlet.why_down.clear();
+    outlet.next_addresses.emplace();
+  }
+  // Without a handler, it starts with the others, or this node is stopping.
+  const bool starts = is_new && handler != nullptr;
+  asio::post(io, [self = shared_from_this(), dialler = outlet.dialler, addresses = std::move(addresses), starts] {
+    if (self->stopping) { return; }
+    dialler->dial_at(addresses);
+    if (starts) { dialler->start(); }
+  });
+}
+
+void PeerPort::remove_outlet(raft::NodeId peer) {
+  if (handler == nullptr) { return; }  // stopping: the io strand reads the outlets
+  const auto removed = outlets.extract(peer);
+  dial(removed.mapped().name, removed.mapped().next_addresses.value_or(std::vector<Endpoint>()));
+}
+
 void PeerPort::flush_after_turn() {
   if (std::exchange(flush_is_due, true)) { return; }
   after_turn([self = shared_from_this()] { self->flush(); });

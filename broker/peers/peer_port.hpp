@@ -53,6 +53,8 @@ class PeerPort : public std::enable_shared_from_this<PeerPort> {
     Channel channel = Channel::plain;
     std::string why_down = {};  ///< why the latest attempts to dial it failed; empty: none did since it was up
     std::vector<OutboundMessage> outbox;
+    /// Set once its dialler was told to end: where a new one is to dial afterwards, if anywhere.
+    std::optional<std::vector<Endpoint>> next_addresses = {};
   };
   PeerHandler* handler = nullptr;  ///< null before start and after stop
   std::map<raft::NodeId, Outlet> outlets;
@@ -65,6 +67,12 @@ class PeerPort : public std::enable_shared_from_this<PeerPort> {
   bool flush_is_due = false;
   bool has_proof = false;
 
+  /// Its dialler has yet to be started.
+  void add_outlet(const Peer& peer);
+  /// As PeerNetwork::dial().
+  void dial(const std::string& name, std::vector<Endpoint> addresses);
+  /// The dialler of `peer` has ended, and makes no further call.
+  void remove_outlet(raft::NodeId peer);
   /// Passes everything sent in this turn of the core to the diallers, together.
   void flush_after_turn();
   /// Judges a node that dialled this one, and returns the answer to send. nullopt: this node is stopping.

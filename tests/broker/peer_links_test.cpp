@@ -8,6 +8,7 @@
 #include <random>
 #include <thread>
 
+#include "broker/peers/peer_port.hpp"
 #include "tests/broker/peer_cluster.hpp"
 #include "values/little_endian.hpp"
 #include "wire/entry_checksum.hpp"
@@ -98,6 +99,35 @@ TEST_F(PeerLinksTest, AddressesAreTriedInTurnAndAPeerWithoutAnyIsNotDialled) {
   EXPECT_TRUE(until([&] { return a->links.reached_at(b->node.id()).empty(); }));
   a->links.dial("n2", {"127.0.0.1:" + std::to_string(weir::test::reserved_port()), address});
   EXPECT_TRUE(until([&] { return a->links.reached_at(b->node.id()) == address; }));
+}
+
+TEST_F(PeerLinksTest, TheDiallersOfFormerMembersAreFreed) {
+  use({"n1", "n2", "n3"});
+  const auto reached = start(1);
+  FakeNode node("n1");
+  const auto port =
+      std::make_shared<PeerPort>(config(0), context_.get_executor(), context_.get_executor(), log_, AfterTurn());
+  port->handler = &node;
+  for (const Peer& peer : port->config.peers) { port->dial(peer.name, {peer.raft}); }
+  ASSERT_TRUE(until([&] { return !node.ups.empty() && !port->unreached().empty(); }));
+  for (const Peer& peer : port->config.peers) { port->dial(peer.name, {}); }
+  EXPECT_TRUE(until([&] { return port.use_count() == 1; })) << "each dialler holds its port";
+  EXPECT_TRUE(port->outlets.empty());
+  EXPECT_EQ(node.downs, std::vector{reached->node.id()});
+}
+
+TEST_F(PeerLinksTest, AMemberThatReturnsWhileItsDiallerEndsIsDialledAgain) {
+  use({"n1", "n2"});
+  const auto a = start(0);
+  const auto b = start(1);
+  ASSERT_TRUE(connect(*a, *b));
+  const std::size_t downs = a->node.downs.size();
+  for (int twice = 0; twice < 2; ++twice) {
+    a->links.dial("n2", {});
+    a->links.dial("n2", {"127.0.0.1:" + std::to_string(ports_[1])});
+  }
+  ASSERT_TRUE(until([&] { return a->node.downs.size() > downs; }));
+  EXPECT_TRUE(connect(*a, *b));
 }
 
 TEST_F(PeerLinksTest, LargeEntriesArriveWhole) {
