@@ -59,6 +59,18 @@ TEST_F(Ticks, ClientsMayEndBetweenTheTurns) {
   EXPECT_EQ(ticked(), before + kClients - ended);
 }
 
+class LateTicks : public test::NetThreadFixture {};
+
+TEST_F(LateTicks, EachTurnLearnsWhenItsTickBegan) {
+  std::vector<TickedClient> clients(10'000);
+  for (TickedClient& client : clients) { thread->add(&client); }
+  thread->tick_from(nullptr, SteadyClock::now() - std::chrono::hours(1));
+  ASSERT_EQ(clients.back().ticks, 0);
+  const TickedClient& of_second_turn = *std::ranges::find(clients, 0, &TickedClient::ticks);
+  while (of_second_turn.ticks == 0) { net.run_one(); }
+  EXPECT_EQ(clients.back().ticks, 1);
+}
+
 TEST(TickTurns, ATickThatWasHeldUpChecksTheRestAtOnce) {
   using std::chrono::milliseconds;
   EXPECT_EQ(ticked_in_a_turn(10'000, milliseconds(49)), 313U);

@@ -99,8 +99,8 @@ void NetThread::remove(Client* client) {
 void NetThread::arm() {
   ticking_ = true;
   ticker_.expires_after(tick_interval(limits()));
-  ticker_.async_wait([weak = weak_from_this()](boost::system::error_code) {
-    if (const auto self = weak.lock()) { self->tick_from(nullptr, SteadyClock::now()); }
+  ticker_.async_wait([weak = weak_from_this()](boost::system::error_code cancelled) {
+    if (const auto self = weak.lock(); self && !cancelled) { self->tick_from(nullptr, SteadyClock::now()); }
   });
 }
 

@@ -97,6 +97,9 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
   [[nodiscard]] const std::set<Client*>& clients() const { return clients_; }
   /// Runs `task` after each tick of the clients.
   void on_tick(std::function<void()> task) { tick_tasks_.push_back(std::move(task)); }
+  /// One turn of the tick that has `begun`: for some clients from `first` on, which may have ended. Null begins a tick.
+  /// The thread's timer calls it.
+  void tick_from(Client* first, SteadyClock::time_point begun);
 
   [[nodiscard]] LiveLane& live() { return *live_; }
   [[nodiscard]] const std::shared_ptr<ReadTurns>& turns() { return turns_; }
@@ -136,8 +139,6 @@ class NetThread : public std::enable_shared_from_this<NetThread> {
 
  private:
   void arm();
-  /// One turn of the tick that has `begun`: for some clients from `first` on, which may have ended.
-  void tick_from(Client* first, SteadyClock::time_point begun);
   /// Tells all present clients to leave, within this time.
   void begin_leaving(Destinations to, std::chrono::milliseconds within);
   void tell_next_leavers();
