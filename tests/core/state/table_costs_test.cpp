@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <ostream>
 #include <set>
 
 #include "broker/core/features/groups/consumer_groups.hpp"
@@ -25,6 +26,8 @@ struct TableUse {
   std::function<void(PackedNode&, const std::string& row)> add;
   std::function<void(Node&)> list = nullptr;
   std::function<void(PackedNode&)> prepare = nullptr;
+
+  friend std::ostream& operator<<(std::ostream& out, const TableUse& use) { return out << use.tables.front(); }
 };
 
 constexpr std::size_t kListedRows = 3;
@@ -226,24 +229,41 @@ class MeasuredTable {
   std::size_t rows_ = 0;
 };
 
-TEST(TableCosts, DoNotGrowWithTheTable) {
+/// A test for each use, as counting the instructions of one write takes most of a second.
+class CostsOfTable : public testing::TestWithParam<TableUse> {};
+
+TEST_P(CostsOfTable, DoNotGrowWithIt) {
   if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
   constexpr std::size_t kRows = 95;
   /// Deeper trees add a few per cent. A visit of each row would add more than ten instructions for each.
   const auto at_most = [](std::uint64_t before) { return before + before / 32 + 9 * kRows * 10; };
-  for (const TableUse& use : all_uses()) {
-    SCOPED_TRACE(use.tables.front());
-    MeasuredTable table(use);
-    table.grow_to(kRows);
-    const std::uint64_t change = table.change();
-    const std::uint64_t list = table.list();
-    table.grow_to(10 * kRows);
-    EXPECT_GT(change, 1'000U);
-    std::uint64_t later = table.change();
-    if (later > at_most(change)) { later = table.change(); }  // now and then, an array doubles
-    EXPECT_LE(later, at_most(change));
-    EXPECT_LE(table.list(), at_most(list));
-  }
+  MeasuredTable table(GetParam());
+  table.grow_to(kRows);
+  const std::uint64_t change = table.change();
+  const std::uint64_t list = table.list();
+  table.grow_to(10 * kRows);
+  EXPECT_GT(change, 1'000U);
+  std::uint64_t later = table.change();
+  if (later > at_most(change)) { later = table.change(); }  // now and then, an array doubles
+  EXPECT_LE(later, at_most(change));
+  EXPECT_LE(table.list(), at_most(list));
+}
+
+INSTANTIATE_TEST_SUITE_P(TableCosts, CostsOfTable, testing::ValuesIn(all_uses()), testing::PrintToStringParamName());
+
+TEST(TableCosts, OfASignInDoNotGrowWithTheRevocations) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  Revocations table;
+  const auto cost_among = [&table](std::size_t count) {
+    for (std::size_t i = table.rows().size(); i < count; ++i) { table.put(std::to_string(i), {.until_ms = 900}); }
+    return instructions_of([&table] {
+      const RevokedSubjects of_net_thread = table.index().subjects;
+      EXPECT_NE(of_net_thread.find("7"), nullptr);
+      EXPECT_EQ(of_net_thread.find("ann"), nullptr);
+    });
+  };
+  const std::uint64_t few = cost_among(10);
+  EXPECT_LE(cost_among(5'000), few + 5'000);
 }
 
 /// An admin is removed only if another one stays, and a full table looks for expired tokens.
