@@ -29,17 +29,23 @@ class WindowedFlood {
     for (const auto end = now_ + time; now_ < end;) {
       while (!window_.is_full()) {
         EXPECT_TRUE(window_.sent(kWriteBytes));
+        if (refused_one_in > 0 && ++sent_ % refused_one_in == 0) {
+          window_.answered(kWriteBytes, wire::Refused{}, now_, now_ + std::chrono::microseconds(50));
+          continue;
+        }
         log_is_free_ = std::max(log_is_free_, now_) + kStoreTime;
         writes_.push_back({.sent = now_, .answered = log_is_free_ + round_trip});
       }
       seen.queue_max = std::max(seen.queue_max, log_is_free_ - now_);
       now_ = std::max(now_, writes_.front().answered);
-      window_.answered(kWriteBytes, writes_.front().sent, now_);
+      window_.answered(kWriteBytes, wire::Published{}, writes_.front().sent, now_);
       writes_.pop_front();
       seen.busy += std::chrono::duration<double>(kStoreTime) / time;
     }
     return seen;
   }
+
+  std::size_t refused_one_in = 0;  ///< these writes never reach the log
 
  private:
   struct Write {
@@ -51,6 +57,7 @@ class WindowedFlood {
   WriteWindow::Clock::time_point now_{std::chrono::hours(1)};
   WriteWindow::Clock::time_point log_is_free_;
   std::deque<Write> writes_;
+  std::size_t sent_ = 0;
 };
 
 TEST(WriteWindow, AFloodKeepsTheLogBusyAndItsQueueShort) {
@@ -67,6 +74,26 @@ TEST(WriteWindow, SlowDisksAndFarMembersGetAWiderWindow) {
     WindowedFlood flood;
     EXPECT_GT(flood.run(std::chrono::milliseconds(round_trip_ms), std::chrono::minutes(2)).busy, 0.95) << round_trip_ms;
   }
+}
+
+TEST(WriteWindow, RefusalsDoNotSlowTheOtherWrites) {
+  WindowedFlood flood;
+  flood.refused_one_in = 100;
+  EXPECT_GT(flood.run(std::chrono::milliseconds(100), std::chrono::minutes(2)).busy, 0.9);
+}
+
+TEST(WriteWindow, WritesThatAreAllRefusedDoNotGoOneByOne) {
+  WriteWindow window;
+  const WriteWindow::Clock::time_point began{std::chrono::hours(1)};
+  const auto later = began + std::chrono::hours(1);
+  for (int twice = 0; twice < 2; ++twice) { ASSERT_TRUE(window.sent(WriteWindow::kBytesMin)); }
+  window.answered(WriteWindow::kBytesMin, wire::Published{}, began, began + std::chrono::milliseconds(1));
+  window.answered(WriteWindow::kBytesMin, wire::Published{}, began, later);
+  ASSERT_TRUE(window.sent(100));
+  ASSERT_TRUE(window.is_full()) << "this write is to be measured alone";
+  window.answered(100, wire::Refused{}, later, later);
+  ASSERT_TRUE(window.sent(100));
+  EXPECT_FALSE(window.is_full());
 }
 
 TEST(WriteWindow, ItFollowsAClusterThatBecomesSlowAndFastAgain) {
@@ -94,7 +121,7 @@ struct WindowRound {
     for (const bool is_measured : measured) {
       if (is_measured) {
         ++measurements;
-        window.answered(kWriteBytes, sent_at, now);
+        window.answered(kWriteBytes, wire::Published{}, sent_at, now);
       } else {
         window.answered(kWriteBytes);
       }
@@ -149,7 +176,7 @@ TEST(WriteWindow, ASingleWriteOfAnySizeMayAlwaysFollow) {
   for (const int latency_ms : {1, 1000, 100'000}) {
     EXPECT_TRUE(window.sent(WriteWindow::kBytesMax));
     EXPECT_TRUE(window.is_full());
-    window.answered(WriteWindow::kBytesMax, began, began + std::chrono::milliseconds(latency_ms));
+    window.answered(WriteWindow::kBytesMax, wire::Published{}, began, began + std::chrono::milliseconds(latency_ms));
     EXPECT_FALSE(window.is_full());
   }
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 namespace weir::broker {
 namespace {
@@ -29,8 +30,14 @@ void WriteWindow::answered(std::size_t bytes) {
   answered_unmeasured_ += bytes;
 }
 
-void WriteWindow::answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now) {
+void WriteWindow::answered(std::size_t bytes, const wire::Outcome& outcome, Clock::time_point sent_at,
+                           Clock::time_point now) {
   answered(bytes);
+  if (std::holds_alternative<wire::Refused>(outcome)) {
+    // If it was sent alone to be measured, and all others are refused too, they must not go one by one.
+    if (sent_at >= measured_from_) { size_ = std::max(size_, kBytesMin); }
+    return;
+  }
   const std::size_t judged = std::exchange(answered_unmeasured_, 0);
   const bool is_first = std::exchange(is_next_first_, false);
   if (sent_at < measured_from_) { return; }

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <cstddef>
 
+#include "wire/outcome.hpp"
+
 namespace weir::broker {
 
 class WriteWindow {
@@ -23,8 +25,9 @@ class WriteWindow {
   [[nodiscard]] bool sent(std::size_t bytes);
   /// The write has its response.
   void answered(std::size_t bytes);
-  /// Likewise, and it was measured. One that took long narrows the window, and one that was fast widens it.
-  void answered(std::size_t bytes, Clock::time_point sent_at, Clock::time_point now);
+  /// Likewise, and it was measured. One that took long narrows the window, and one that was fast widens it. A
+  /// refusal may not have reached the disk, so its time does not count.
+  void answered(std::size_t bytes, const wire::Outcome& outcome, Clock::time_point sent_at, Clock::time_point now);
 
  private:
   /// The fastest write must be measured again.

@@ -265,7 +265,7 @@ PublishLane::Done ClientSession::holding_quota(std::size_t bytes, std::optional<
       if (sent_at == SteadyClock::time_point()) {
         self->window_.answered(bytes);
       } else {
-        self->window_.answered(bytes, sent_at, SteadyClock::now());
+        self->window_.answered(bytes, outcome, sent_at, SteadyClock::now());
       }
       self->fair_.end_write(bytes);
       if (const auto* refused = std::get_if<wire::Refused>(&outcome); refused != nullptr && table) {
