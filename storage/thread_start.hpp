@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <csignal>
 
@@ -38,11 +39,20 @@ inline void begin_thread(const char* name) {
   set_policy(0, SCHED_BATCH);
 }
 
+/// Makes the calling thread `steps` nicer than the core, which runs on the process's first thread. If the core is as
+/// nice as can be, only another policy is below it.
+inline void run_below_core(int steps) {
+  constexpr int kNiceMax = 19;
+  const int core = ::getpriority(PRIO_PROCESS, static_cast<id_t>(::getpid()));
+  static_cast<void>(::setpriority(PRIO_PROCESS, 0, core + steps));  // affects only this thread, on Linux
+  if (core == kNiceMax) { set_policy(0, SCHED_IDLE); }
+}
+
 /// For threads whose work can wait: if processors are busy, other threads come first.
 inline void begin_background_thread(const char* name) {
-  constexpr int kNice = 5;
+  constexpr int kNiceSteps = 5;
   begin_thread(name);
-  static_cast<void>(::setpriority(PRIO_PROCESS, 0, kNice));  // affects only this thread, on Linux
+  run_below_core(kNiceSteps);
 }
 
 }  // namespace weir::storage

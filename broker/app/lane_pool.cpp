@@ -16,7 +16,7 @@ namespace weir::broker {
 namespace {
 
 /// The kernel gives each thread its share. At this priority, two get as much as one other background thread.
-constexpr int kPoolNice = 8;
+constexpr int kPoolNiceSteps = 8;
 
 /// The first version of the kernel's `sched_attr`, which the C library does not declare.
 struct SchedulingAttributes {
@@ -51,7 +51,7 @@ LanePool::LanePool(const char* name, std::size_t threads, Priority priority, con
     threads_.emplace_back([this, name] {
       storage::begin_thread(name);
       if (priority_ == Priority::low) {
-        static_cast<void>(::setpriority(PRIO_PROCESS, 0, kPoolNice));
+        storage::run_below_core(kPoolNiceSteps);
         keep_freed_memory_of_thread();
       }
       context_.run();

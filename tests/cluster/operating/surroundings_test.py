@@ -40,6 +40,28 @@ class Scheduling(unittest.TestCase):
 
             wait_until(lambda: wanted.items() <= policies().items(), 10, "each thread has its policy")
 
+    def test_background_threads_are_below_the_core_however_nice_that_is(self):
+        for steps in (0, 10, 40):
+            with self.subTest(steps), Cluster(1, start=False) as cluster:
+                cluster["n1"].prefix = ["nice", "-n", str(steps)]
+                cluster.start_all()
+                pid = cluster.wait_for_leader().process.pid
+
+                def rank(thread):
+                    return os.getpriority(os.PRIO_PROCESS, thread), os.sched_getscheduler(thread) == os.SCHED_IDLE
+
+                def below_the_core():
+                    found = set()
+                    for task in Path(f"/proc/{pid}/task").iterdir():
+                        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has ended
+                            if rank(int(task.name)) > rank(pid):
+                                found.add((task / "comm").read_text().strip())
+                    return found
+
+                wanted = {"weir-apart", "weir-pack", "weir-save", "weir-shelve"}
+                wait_until(lambda: wanted <= below_the_core(), 10, lambda: f"{wanted} in {below_the_core()}")
+                self.assertFalse({"weir-disk", "weir-net"} & below_the_core())
+
 
 class Clocks(unittest.TestCase):
     HOUR = 3600
