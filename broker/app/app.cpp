@@ -280,7 +280,8 @@ void App::open_client_ports(std::shared_ptr<Certificates> certificates,
                        .certificates = std::move(certificates),
                        .member_credential = member_credential_,
                        .data = config_.data,
-                       .flush_times = &disk_->flush_times()};
+                       .flush_times = &disk_->flush_times(),
+                       .core_times = &core_.times};
   config.bucket_warning = [bucket] {
     const auto open = bucket.lock();
     return open ? open->warning() : std::string();

@@ -46,6 +46,11 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations: { summary: "The unpacked log of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its bound" }
+      - alert: WeirCoreBusy
+        expr: weir_core_busy_ratio > 0.8
+        for: 10m
+        labels: { severity: ticket }
+        annotations: { summary: "The core's thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time" }
       - alert: WeirErasureLate
         expr: weir_erasure_waiting_seconds > weir_erasure_waiting_seconds_max
         for: 5m

@@ -27,6 +27,17 @@ TEST(TurnTimes, TheLongestCountsForAMinute) {
   EXPECT_EQ(times.longest_us(begin + seconds(500)), 0U);
 }
 
+TEST(TurnTimes, TheBusyShareIsThatOfTheLastMinute) {
+  TurnTimes times;
+  const TurnTimes::Clock::time_point begin{seconds(1'000)};
+  EXPECT_EQ(times.busy_share(begin), 0);
+  for (int second = 0; second < 125; ++second) { times.ran(milliseconds(750), begin + seconds(second)); }
+  EXPECT_DOUBLE_EQ(times.busy_share(begin + seconds(125)), 0.75);
+  EXPECT_DOUBLE_EQ(times.busy_share(begin + seconds(160)), 0.75 * 25 / 60);
+  EXPECT_EQ(times.busy_share(begin + seconds(200)), 0);
+  EXPECT_EQ(times.busy_us(), 125 * 750'000U);
+}
+
 TEST(TurnTimes, RunsWhatIsPostedAndLeavesOutTheWaiting) {
   TurnTimes times;
   boost::asio::io_context strand{1};

@@ -102,7 +102,7 @@ Answer ready_route(std::shared_ptr<Connection> connection, SharedRequest /*reque
 Answer metrics_route(std::shared_ptr<Connection> connection, SharedRequest /*request*/, std::string /*name*/) {
   ServiceState& service = connection->thread().server();
   Surroundings shell{service.config.data, service.config.flush_times, service.budget.held(),
-                     service.config.log == nullptr ? 0 : service.config.log->lost_lines()};
+                     service.config.log == nullptr ? 0 : service.config.log->lost_lines(), service.config.core_times};
   const std::string of_service = co_await scrape_metrics(&service.gateway, &service.metrics, std::move(shell));
   co_return Response{
       .content_type = "text/plain; version=0.0.4; charset=utf-8",

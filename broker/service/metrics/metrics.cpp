@@ -124,6 +124,12 @@ void add_counters(MetricsText& out, const Counters& counters) {
                     counters.longest_turn_us);
 }
 
+void add_core_load(MetricsText& out, const TurnTimes& times) {
+  out.counter_seconds("weir_core_cpu_seconds_total", "Processor time of the core's thread.", times.busy_us());
+  out.gauge_seconds("weir_core_busy_ratio", "Part of the last 60 seconds in which the core's thread ran, from 0 to 1.",
+                    static_cast<std::uint64_t>(times.busy_share() * 1e6));
+}
+
 void add_transactions(MetricsText& out, const TransactionCounters& all) {
   out.gauge("weir_transactional_ids", "Transactional ids of Kafka's producers. The same on every node.", all.ids);
   out.gauge("weir_transactions_open", "Open transactions. The same on every node.", all.open);
@@ -233,6 +239,7 @@ std::string ServiceMetrics::text(const Scrape& scrape) const {
   out.begin("weir_build_info", "gauge", "The version that this node runs.");
   out.sample(label("version", values::version()), 1);
   add_process(out, start_time_ms_);
+  if (scrape.shell.core_times != nullptr) { add_core_load(out, *scrape.shell.core_times); }
   out.counter("weir_logger_lines_lost_total", "Lines of this node's log that stderr did not take.",
               scrape.shell.lost_lines);
   add_node(out, scrape.status);

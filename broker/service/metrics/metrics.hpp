@@ -11,6 +11,7 @@
 #include "broker/core/state/query/group_info.hpp"
 #include "broker/runtime/histogram.hpp"
 #include "broker/runtime/limit_log.hpp"
+#include "broker/runtime/turn_times.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/metrics/busy_topics.hpp"
 #include "broker/service/metrics/metrics_text.hpp"
@@ -23,6 +24,7 @@ struct Surroundings {
   const FineHistogram* flush_times = nullptr;  ///< of durable writes
   std::size_t queued_bytes = 0;                ///< for clients
   std::uint64_t lost_lines = 0;                ///< that stderr did not take
+  const TurnTimes* core_times = nullptr;
 };
 
 /// What is measured elsewhere, for one scrape.

@@ -11,6 +11,7 @@
 #include "broker/runtime/histogram.hpp"
 #include "broker/runtime/limit_log.hpp"
 #include "broker/runtime/log.hpp"
+#include "broker/runtime/turn_times.hpp"
 #include "broker/service/access/credentials.hpp"
 #include "broker/service/certificates.hpp"
 #include "broker/service/limits.hpp"
@@ -34,6 +35,7 @@ struct ServiceConfig {
   // For metrics:
   std::string data = {};                       ///< the directory of the node's data; empty: none is shown
   const FineHistogram* flush_times = nullptr;  ///< of durable writes; outlives the service
+  const TurnTimes* core_times = nullptr;       ///< outlives the service
 };
 
 }  // namespace weir::broker

@@ -31,6 +31,7 @@ STATES = {
     "WeirDiskFailing": ("weir_disk_failing", lambda: 1),
     "WeirDiskFilling": ("weir_disk_free_bytes", lambda: 1),
     "WeirPackingBehind": ("weir_log_unpacked_bytes", lambda: 10**15),
+    "WeirCoreBusy": ("weir_core_busy_ratio", lambda: 0.9),
     "WeirPackDamaged": ("weir_packs_damaged", lambda: 1),
     "WeirPacksDiffer": ("weir_packs_differing_total", lambda: 1),
     "WeirBucketDown": ("weir_bucket_down", lambda: 1),
