@@ -10,6 +10,7 @@
 #include <memory>
 #include <random>
 #include <utility>
+#include <vector>
 
 #include "bench/options.hpp"
 #include "bench/protocol.hpp"
@@ -23,6 +24,7 @@
 #include "clients/cpp/pages.hpp"
 #include "clients/cpp/topics.hpp"
 #include "values/quantity.hpp"
+#include "values/secret.hpp"
 #include "wire/entry_limits.hpp"
 
 namespace weir::bench {
@@ -56,6 +58,10 @@ constexpr std::size_t kTopicBytesMax = 255;
 constexpr std::chrono::seconds kStopGrace{20};
 /// Some payloads are a fifth larger, and an event has at most 1 MiB.
 constexpr std::size_t kJsonPayloadMax = 800'000;
+/// The largest key, `key-` and a number, with its name and quotes in JSON.
+constexpr std::size_t kKeyBytesMax = 24;
+/// A pack compresses blocks of this size, so a smaller file is in each of them more than once.
+constexpr std::size_t kFileBytesMin = std::size_t{256} << 10U;
 
 /// The options that CLI11 fills in. Lives as long as the parser.
 struct Command {
@@ -65,6 +71,8 @@ struct Command {
   std::string protocol;
   std::string data = "text";
   std::string repeats = "0%";
+  std::string file;
+  std::vector<std::string> headers;
   bool no_ids = false;
   bool json = false;
   bool force = false;
@@ -139,8 +147,29 @@ void choose_defaults(const CLI::App& verb, BenchOptions& options) {
   }
 }
 
-std::size_t largest_payload(const BenchOptions& options) {
-  return options.payload_size + (options.data == Data::json ? options.payload_size / 5 : 0);
+/// The payload, the key and the headers.
+std::size_t largest_event(const BenchOptions& options) {
+  std::size_t most = options.payload_size + (options.data == Data::json ? options.payload_size / 5 : 0);
+  for (const PayloadLine& line : options.user.lines) { most = std::max(most, line.body.size()); }
+  return most + (options.user.keys > 0 ? kKeyBytesMax : 0) + options.user.headers.json.size();
+}
+
+Result<void> take_user_data(const CLI::App& verb, Command& command) {
+  BenchOptions& options = command.options;
+  auto headers = event_headers(command.headers);
+  if (!headers) { return failure(errc::bad_argument, std::move(headers.error())); }
+  options.user.headers = *std::move(headers);
+  if (options.work != Work::pub || verb.count("--file") == 0) { return {}; }
+  auto lines = read_payload_lines(command.file);
+  if (!lines) {
+    return failure(errc::bad_argument, "--file " + values::shown_file_name(command.file) + ": " + lines.error());
+  }
+  std::size_t bytes = 0;
+  for (const PayloadLine& line : *lines) { bytes += line.body.size(); }
+  if (bytes < kFileBytesMin) { cli::say("--file has less than 256 KiB, so its lines repeat and pack too well"); }
+  options.payload_size = (bytes + (lines->size() / 2)) / lines->size();
+  options.user.lines = *std::move(lines);
+  return {};
 }
 
 /// What the connections can have in flight: each as many whole requests as the others, and at least one.
@@ -175,8 +204,8 @@ std::string fault_of(const BenchOptions& options) {
     return fmt::format("--protocol {} carries one event per request; --batch needs ndjson or bin",
                        to_string(options.protocol));
   }
-  if (const std::size_t most = wire::kBatchBytesMax / largest_payload(options); options.batch > most) {
-    return fmt::format("a batch has at most 8 MiB: with this --payload, --batch may be up to {}", most);
+  if (const std::size_t most = wire::kBatchBytesMax / largest_event(options); options.batch > most) {
+    return fmt::format("a batch has at most 8 MiB: with these events, --batch may be up to {}", most);
   }
   const std::uint64_t in_flight = possible_in_flight(options);
   if ((options.events > 0 ? std::min(in_flight, options.events) : in_flight) * options.payload_size >
@@ -194,6 +223,7 @@ Result<void> complete(const CLI::App& verb, Command& command) {
   auto repeats = share_of(command.repeats);
   if (!repeats) { return std::unexpected(std::move(repeats.error())); }
   options.repeats = *repeats;
+  if (auto taken = take_user_data(verb, command); !taken) { return taken; }
   choose_defaults(verb, options);
   if (std::string fault = fault_of(options); !fault.empty()) { return failure(errc::bad_argument, std::move(fault)); }
   if (options.events > 0) { options.batch = std::min<std::size_t>(options.batch, options.events); }
@@ -232,7 +262,7 @@ Result<void> fill_topic(const BenchOptions& options, Targets& targets, const std
   BenchOptions fill = options;
   fill.work = Work::pub;
   fill.protocol = Protocol::bin;
-  fill.batch = std::min(kFillBatch, wire::kBatchBytesMax / 2 / largest_payload(options));
+  fill.batch = std::min(kFillBatch, wire::kBatchBytesMax / 2 / largest_event(options));
   fill.clients = 2;
   fill.readers = 0;
   fill.in_flight = 2 * fill.batch;
@@ -365,6 +395,21 @@ void add_numbers(CLI::App& verb, BenchOptions& options) {
       ->capture_default_str();
 }
 
+void add_content(CLI::App& verb, Command& command) {
+  verb.add_option("--data", command.data, "text: log lines, with numbered ids; json: varied objects, with random ids")
+      ->check(CLI::IsMember({"text", "json"}))
+      ->capture_default_str();
+  if (command.options.work == Work::pub) {
+    verb.add_option("--file", command.file,
+                    "Send the lines of this file in turn as payloads, each with a new random id")
+        ->excludes("--data", "--payload");
+  }
+  verb.add_option("--keys", command.options.user.keys, "Give the events this many different keys, in turn")
+      ->check(CLI::Range(1, 1'000'000'000));
+  verb.add_option("-H,--header", command.headers, "'Name: value', kept with every event; may be repeated")
+      ->allow_extra_args(false);
+}
+
 void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::string& what) {
   const auto command = std::make_shared<Command>(exit_code);
   BenchOptions& options = command->options;
@@ -376,13 +421,12 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
   command->protocol = work == Work::sub ? "ndjson" : "ws";
   auto* verb = bench.add_subcommand(std::string(to_string(work)), what);
   cli::add_broker_options(*verb, command->invocation);
-  verb->add_option("--protocol", command->protocol, "http, ndjson, ws or bin")
+  verb->add_option("--protocol", command->protocol,
+                   "http or ndjson, with one request in flight on each connection; ws or bin, with many")
       ->check(CLI::IsMember({"http", "ndjson", "ws", "bin"}))
       ->capture_default_str();
-  verb->add_option("--data", command->data, "text: letters, with numbered ids; json: varied objects, with random ids")
-      ->check(CLI::IsMember({"text", "json"}))
-      ->capture_default_str();
   add_numbers(*verb, options);
+  add_content(*verb, *command);
   if (work != Work::sub) {
     verb->add_option("--clients", options.clients, "Publishing connections")
         ->check(CLI::Range(1, 10'000))
@@ -397,7 +441,8 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
         ->capture_default_str();
   }
   if (work == Work::sub) {
-    verb->add_flag("--stored", options.stored, "Read what the topic holds already, whatever --payload and --data say");
+    verb->add_flag("--stored", options.stored, "Read what the topic holds already, whatever --payload and --data say")
+        ->excludes("--keys", "--header");
   }
   if (work != Work::pub) {
     auto* force = verb->add_flag("--force", command->force, "Publish to --topic even if it is used for other events");

@@ -39,6 +39,7 @@ std::optional<NodeSample> parse_metrics(std::string_view text) {
     return static_cast<std::uint64_t>(metric(text, name).value_or(0));
   };
   return NodeSample{.cpu_s = *cpu,
+                    .core_cpu_s = metric(text, "weir_core_cpu_seconds_total").value_or(0),
                     .disk_writes = static_cast<std::uint64_t>(*writes),
                     .events_stored = static_cast<std::uint64_t>(*stored),
                     .entries_applied = static_cast<std::uint64_t>(*entries),
@@ -74,6 +75,7 @@ std::vector<NodeUse> use_between(const Targets& targets, const std::vector<std::
       use.known = true;
       use.seconds = std::chrono::duration<double>(after[i]->at - before[i]->at).count();
       use.cpu_s = after[i]->cpu_s - before[i]->cpu_s;
+      use.core_cpu_s = after[i]->core_cpu_s - before[i]->core_cpu_s;
       use.disk_writes = after[i]->disk_writes - before[i]->disk_writes;
       use.events_stored = after[i]->events_stored - before[i]->events_stored;
       use.entries = after[i]->entries_applied - before[i]->entries_applied;

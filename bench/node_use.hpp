@@ -15,6 +15,7 @@ namespace weir::bench {
 /// Counters since the node's start.
 struct NodeSample {
   double cpu_s = 0;
+  double core_cpu_s = 0;  ///< of the core's thread
   std::uint64_t disk_writes = 0;
   std::uint64_t events_stored = 0;
   std::uint64_t entries_applied = 0;
@@ -37,6 +38,7 @@ struct NodeUse {
   bool known = false;  ///< both samples were taken, and the node did not restart between them
   double seconds = 0;
   double cpu_s = 0;
+  double core_cpu_s = 0;  ///< of the core's thread
   std::uint64_t disk_writes = 0;
   std::uint64_t events_stored = 0;
   std::uint64_t entries = 0;

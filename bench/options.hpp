@@ -28,7 +28,7 @@ enum class Protocol : std::uint8_t { http = 1, ndjson = 2, ws = 3, bin = 4 };
 struct BenchOptions {
   Work work = Work::pub;
   Protocol protocol = Protocol::ws;
-  std::size_t payload_size = 128;  ///< bytes, at least kStampSize
+  std::size_t payload_size = 128;  ///< bytes, at least kStampSize; of `user`'s lines, the average
   std::size_t batch = 1;           ///< events per request
   std::size_t clients = 1;         ///< publishing connections
   std::size_t readers = 0;         ///< reading connections
@@ -37,6 +37,7 @@ struct BenchOptions {
   double repeats = 0;              ///< share of events that are sent again
   Ids ids = Ids::every_event;
   Data data = Data::text;
+  UserData user{};
   double warm_up_s = 1;
   double seconds = 10;       ///< how long to measure; a maximum for `sub`
   std::uint64_t events = 0;  ///< stop after publishing this many; 0: when time is up. `sub`: events to read

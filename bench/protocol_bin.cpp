@@ -24,8 +24,16 @@ class BinPublish final : public PublishProtocol {
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     wire::PublishBuilder builder;
     const std::string topic = topics_->next();
+    wire::EventView view{.topic = topic};
+    if (const EventHeaders* const headers = events.front().headers) {
+      for (const auto& [name, value] : headers->pairs) { view.headers.push_back({name, value}); }
+    }
     for (const BenchEvent& event : events) {
-      builder.add({.topic = topic, .id = event.id, .content_type = event.content_type(), .body = event.body});
+      view.id = event.id;
+      view.key = event.key;
+      view.content_type = event.content_type();
+      view.body = event.body;
+      builder.add(view);
     }
     sizes_[rid] = events.size();
     message_.clear();

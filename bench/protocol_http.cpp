@@ -24,8 +24,8 @@ class HttpPublish : public PublishProtocol {
   [[nodiscard]] bool is_ending() const override { return is_ending_; }
 
  protected:
-  void append_request(std::string& out, std::uint64_t rid, std::string_view query, std::string_view content_type,
-                      std::string_view body);
+  void append_request(std::string& out, std::uint64_t rid, std::string_view query, std::string_view header_lines,
+                      std::string_view content_type, std::string_view body);
 
  private:
   [[nodiscard]] virtual Answer answer_of(unsigned status, std::string_view body) const = 0;
@@ -37,10 +37,11 @@ class HttpPublish : public PublishProtocol {
 };
 
 void HttpPublish::append_request(std::string& out, std::uint64_t rid, std::string_view query,
-                                 std::string_view content_type, std::string_view body) {
+                                 std::string_view header_lines, std::string_view content_type, std::string_view body) {
   rids_.push_back(rid);
-  fmt::format_to(std::back_inserter(out), "POST {}{}{} HTTP/1.1\r\n{}Content-Type: {}\r\nContent-Length: {}\r\n\r\n",
-                 server_.path, client::events_target(topics_->next()), query, server_.lines, content_type, body.size());
+  fmt::format_to(std::back_inserter(out), "POST {}{}{} HTTP/1.1\r\n{}{}Content-Type: {}\r\nContent-Length: {}\r\n\r\n",
+                 server_.path, client::events_target(topics_->next()), query, server_.lines, header_lines, content_type,
+                 body.size());
   out += body;
 }
 
@@ -73,7 +74,10 @@ class SinglePublish final : public HttpPublish {
   using HttpPublish::HttpPublish;
   void append(std::string& out, std::uint64_t rid, std::span<const BenchEvent> events) override {
     const BenchEvent& event = events.front();
-    append_request(out, rid, event.id.empty() ? std::string{} : "?id=" + event.id, event.content_type(), event.body);
+    std::string query = event.id.empty() ? std::string{} : "?id=" + event.id;
+    if (!event.key.empty()) { query.append(query.empty() ? "?key=" : "&key=").append(event.key); }
+    const std::string_view header_lines = event.headers == nullptr ? std::string_view{} : event.headers->http;
+    append_request(out, rid, query, header_lines, event.content_type(), event.body);
   }
 
  private:
@@ -94,7 +98,7 @@ class NdjsonPublish final : public HttpPublish {
       append_members(lines_, event);
       lines_ += "}\n";
     }
-    append_request(out, rid, {}, "application/x-ndjson", lines_);
+    append_request(out, rid, {}, {}, "application/x-ndjson", lines_);
   }
 
  private:

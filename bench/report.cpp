@@ -4,6 +4,7 @@
 #include <cmath>
 #include <iterator>
 
+#include "bench/missed_rate.hpp"
 #include "bench/tally.hpp"
 #include "clients/cpp/text.hpp"
 
@@ -51,14 +52,26 @@ std::uint64_t costed_events(const BenchOptions& options, const Tally& tally, con
 
 std::string loop_text(const BenchOptions& options) {
   if (options.work == Work::sub) { return {}; }
-  if (options.rate > 0) { return fmt::format(", open loop at {} events/s", rate_text(options.rate)); }
-  return fmt::format(", closed loop, {} events in flight", grouped(options.in_flight));
+  const std::string text = options.rate > 0
+                               ? fmt::format(", open loop at {} events/s", rate_text(options.rate))
+                               : fmt::format(", closed loop, {} events in flight", grouped(options.in_flight));
+  const bool is_http = options.protocol == Protocol::http || options.protocol == Protocol::ndjson;
+  return text + (is_http ? ", one request at a time on each connection" : "");
+}
+
+std::string data_text(const BenchOptions& options) {
+  const UserData& user = options.user;
+  std::string text = options.data == Data::json ? " of JSON" : "";
+  if (!user.lines.empty()) { text += fmt::format(" from {} lines", grouped(user.lines.size())); }
+  if (user.keys > 0) { text += fmt::format(", {} keys", grouped(user.keys)); }
+  if (!user.headers.pairs.empty()) { text += fmt::format(", {} headers", user.headers.pairs.size()); }
+  return text;
 }
 
 std::string head_text(const BenchOptions& options, const Targets& targets, const Tally& tally) {
   const Target& leader = targets.leader();
   std::string text = fmt::format("weir bench {}: {}, {} B{}", to_string(options.work), to_string(options.protocol),
-                                 options.payload_size, options.data == Data::json ? " of JSON" : "");
+                                 options.payload_size, data_text(options));
   if (options.work != Work::sub) {
     text += fmt::format(", {} per request, {}, {} publishing", options.batch,
                         options.ids == Ids::every_event ? "ids" : "no ids", options.clients);
@@ -172,6 +185,13 @@ std::string backlog_lines(const BenchOptions& options, const Tally& tally) {
   return text;
 }
 
+std::string missed_line(const BenchOptions& options, const Tally& tally) {
+  const auto missed = missed_rate(options, tally);
+  if (!missed) { return {}; }
+  return fmt::format("missed       {:.0f} % of --rate was reached: {}\n",
+                     100 * per_second(tally.acknowledged, tally.seconds) / options.rate, missed->text);
+}
+
 std::string json_latency(const Histogram& histogram) {
   std::string text = "{";
   for (const auto& [name, share] : kQuantiles) {
@@ -212,7 +232,7 @@ std::string report_text(const BenchOptions& options, const Targets& targets, con
   if (options.readers > 0) { text += rate_line("delivered", tally.delivered, options, tally.seconds) + "\n"; }
   if (options.readers > 0 && options.work != Work::sub) { text += latency_line("delivery ms", tally.delivering); }
   return text + outcome_line(tally) + pause_line(options, tally) + node_lines(options, targets, tally) +
-         backlog_lines(options, tally);
+         backlog_lines(options, tally) + missed_line(options, tally);
 }
 
 std::string report_json(const BenchOptions& options, const Targets& targets, const Tally& tally) {
@@ -221,7 +241,11 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
       R"({{"bench":"{}","protocol":"{}","payload":{},"batch":{},"clients":{},"readers":{},"in_flight":{},"rate":{},)",
       to_string(options.work), to_string(options.protocol), options.payload_size, options.batch, options.clients,
       options.readers, options.in_flight, options.rate);
-  text += options.data == Data::json ? R"("data":"json",)" : R"("data":"text",)";
+  const std::string_view generated = options.data == Data::json ? "json" : "text";
+  const auto missed = missed_rate(options, tally);
+  fmt::format_to(std::back_inserter(text), R"("data":"{}","keys":{},"headers":{},"missed_rate":{},)",
+                 options.user.lines.empty() ? generated : "file", options.user.keys, options.user.headers.pairs.size(),
+                 missed ? client::json_quoted(missed->cause) : "null");
   fmt::format_to(std::back_inserter(text),
                  R"("repeats":{},"ids":{},"topic":{},"topics":{},"leader":{},"durability":{},"seconds":{:.6f},)",
                  options.repeats, options.ids == Ids::every_event, client::json_quoted(options.topic), options.topics,

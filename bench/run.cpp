@@ -58,7 +58,7 @@ class Run {
         watch_(watch),
         live_(live),
         stop_(stop),
-        maker_(options.run, options.payload_size, options.ids, options.repeats, options.data),
+        maker_(options.run, options.payload_size, options.ids, options.repeats, options.data, options.user),
         publishers_(options.work == Work::sub ? 0 : options.clients),
         readers_(options.readers) {}
 
@@ -348,6 +348,7 @@ void Run::send_due() {
   }
   for (const Publisher& publisher : publishers_) { publisher.link().flush(); }
   const std::uint64_t due_ns = open_loop_->next_due();
+  if (due_ns <= now_ns && !published_all()) { tally_.was_window_full = true; }
   if (due_ns <= now_ns || std::exchange(armed_for_ns_, due_ns) == due_ns) { return; }
   due_.expires_at(Clock::time_point(std::chrono::nanoseconds(due_ns)));
   due_.async_wait([this](boost::system::error_code error) {

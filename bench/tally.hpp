@@ -43,8 +43,9 @@ struct Tally {
   std::uint64_t duplicates = 0;
   std::uint64_t delivered = 0;
   std::uint64_t delivered_bytes = 0;
-  Histogram acknowledging;  ///< ns; each request counts once
-  Histogram delivering;     ///< ns; each event counts once per reader
+  Histogram acknowledging;       ///< ns; each request counts once
+  Histogram delivering;          ///< ns; each event counts once per reader
+  bool was_window_full = false;  ///< a request of an open loop was due, and had to wait for a response
   double own_cpu_s = 0;
   std::vector<NodeUse> nodes;
 
@@ -52,6 +53,7 @@ struct Tally {
   void restart() {
     acknowledged = duplicates = delivered = delivered_bytes = 0;
     acknowledging = delivering = Histogram();
+    was_window_full = false;
   }
 };
 

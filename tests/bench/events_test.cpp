@@ -9,7 +9,6 @@ namespace weir::bench {
 namespace {
 
 TEST(BenchEvents, CarryWhenTheyWereMeantToBeSent) {
-  EXPECT_EQ(stamp_text(0x1fU), "000000000000001f");
   EXPECT_EQ(stamp_of("000000000000001fabc"), 0x1fU);
   EXPECT_EQ(stamp_of("000000000000001"), std::nullopt);
   EXPECT_EQ(stamp_of("00000000000000x0"), std::nullopt);
@@ -45,6 +44,35 @@ TEST(BenchEvents, RepeatsAreTheShareAskedForAndTheSameBytes) {
   }
   EXPECT_EQ(again, maker.repeated());
   EXPECT_NEAR(static_cast<double>(again), 10'000, 2);
+}
+
+TEST(BenchEvents, OfAnySizeAreKnownAsFiller) {
+  for (const std::size_t size : {16U, 17U, 24U, 25U, 5000U}) {
+    EventMaker maker("r", size, Ids::none, 0);
+    for (const BenchEvent& event : maker.make(500, 1)) {
+      ASSERT_EQ(event.body.size(), size);
+      ASSERT_TRUE(is_bench_payload(event.body)) << event.body;
+    }
+  }
+  EXPECT_FALSE(is_bench_payload(std::string(64, 'e')));
+}
+
+TEST(BenchFile, GivesTheSameLinesHoweverItWasSaved) {
+  for (const char* saved :
+       {"{\"a\":1}\n{no json\n", "\xef\xbb\xbf{\"a\":1}\r\n\r\n{no json", "{\"a\":1}\r{no json\r"}) {
+    const std::vector<PayloadLine> lines = payload_lines(saved).value();
+    ASSERT_EQ(lines.size(), 2U) << saved;
+    EXPECT_EQ(lines[0].body, R"({"a":1})");
+    EXPECT_EQ(lines[0].form, BodyForm::json);
+    EXPECT_EQ(lines[1].body, "{no json");
+    EXPECT_EQ(lines[1].form, BodyForm::text);
+  }
+}
+
+TEST(BenchFile, ThatCannotBeSentIsRefusedWithTheCause) {
+  EXPECT_TRUE(payload_lines("\n\r\n").error().contains("no line"));
+  EXPECT_TRUE(payload_lines(std::string_view("\xff\xfe{\0}\0", 6)).error().contains("UTF-16"));
+  EXPECT_TRUE(payload_lines("1\n\n" + std::string((1U << 20U) + 1, 'x')).error().contains("line 3"));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "bench/http_text.hpp"
+#include "bench/missed_rate.hpp"
 #include "bench/node_use.hpp"
 #include "tests/bench/take_cut.hpp"
 
@@ -286,6 +287,35 @@ TEST(BenchNodes, TheReportSaysWhenABacklogBuildsUp) {
   EXPECT_FALSE(report(400'000'000, 600, 0).contains("backlog")) << "a hundredth of what was published";
   EXPECT_FALSE(report(4'000'000, 100, 0).contains("throttled"));
   EXPECT_TRUE(report(4'000'000, 100, 24U << 20U).contains("limited to 24 MiB/s"));
+}
+
+TEST(BenchRate, ThatIsMissedNamesWhatHeldIt) {
+  BenchOptions options;
+  options.rate = 1000;
+  Tally tally;
+  tally.seconds = 10;
+  tally.totals.sent = 10'000;
+  tally.acknowledged = 9'600;
+  tally.nodes = {{.node = "n1", .leads = true, .known = true, .seconds = 10}};
+  const auto cause = [&] { return missed_rate(options, tally).value_or(MissedRate{"none", ""}).cause; };
+  EXPECT_EQ(cause(), "none");
+  tally.acknowledged = 5'000;
+  EXPECT_EQ(cause(), "responses");
+  tally.was_window_full = true;
+  EXPECT_EQ(cause(), "in-flight");
+  tally.own_cpu_s = 9.5;
+  EXPECT_EQ(cause(), "generator");
+  tally.nodes[0].core_cpu_s = 9.5;
+  EXPECT_EQ(cause(), "core");
+  tally.nodes[0].throttle_bytes_per_s = 1;
+  EXPECT_EQ(cause(), "packing");
+  tally.totals.refused = 5'000;
+  EXPECT_EQ(cause(), "refusals");
+  tally.reconnects = 1;
+  tally.pause_ns = 4'000'000'000;
+  EXPECT_EQ(cause(), "pause");
+  options.rate = 0;
+  EXPECT_EQ(cause(), "none");
 }
 
 }  // namespace

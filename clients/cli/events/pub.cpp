@@ -1,4 +1,5 @@
 #include "clients/cli/events/pub.hpp"
+#include "clients/cli/base/header_option.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -92,13 +93,9 @@ Result<client::OutgoingEvent> shared_parts(const PubOptions& options) {
                               .content_type = options.content_type,
                               .headers = {}};
   for (const auto& header : options.headers) {
-    const auto colon = header.find(':');
-    if (colon == std::string::npos || colon == 0) {
-      return failure(errc::bad_argument, "-H '" + header + "' is not 'Name: value'");
-    }
-    const std::string name = header.substr(0, colon);
-    const auto start = header.find_first_not_of(' ', colon + 1);
-    const std::string value = start == std::string::npos ? "" : header.substr(start);
+    const auto split = split_header(header);
+    if (!split) { return std::unexpected(split.error()); }
+    const auto& [name, value] = *split;
     const std::string lower = values::lower(name);
     if (const std::string_view option = option_for(lower); !option.empty()) {
       return failure(errc::bad_argument, header_advice(name, option));

@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import lzma
 import os
 import pty
 import random
@@ -145,6 +146,24 @@ class Bench(unittest.TestCase):
                 self.assertGreater(len({event["data"]["customer"] for event in events}), 400)
                 self.assertGreater(len({event["id"][:4] for event in events}), 400)
 
+    def test_the_lines_of_a_file_are_sent_in_turn_with_keys_and_headers_over_every_protocol(self):
+        file = self.cluster.folder / "payloads"
+        file.write_bytes('\ufeff{"n": 1.0}\r\n\r\nsaid "Köln"\t\\\r\n[2]'.encode())
+        payloads = [(None, {"n": 1.0}), ("text/plain", 'said "Köln"\t\\'), (None, [2])]
+        own = ["--file", file, "--keys", 2, "-H", "Tenant: a", "--header", 'trace:"b": c']
+        for protocol, batch in PROTOCOLS:
+            with self.subTest(protocol):
+                topic = f"bench/file-{protocol}"
+                load = ["pub", "--protocol", protocol, "--batch", batch, "--topic", topic, "--events", 6, *own]
+                for _ in range(2):
+                    figures = bench_json(self, self.cluster, *load)
+                self.assertEqual([figures[name] for name in ("data", "keys", "headers")], ["file", 2, 2])
+                self.check_stored(topic, 12)
+                events = self.leader.client.events(topic)
+                self.assertEqual([(event.get("content_type"), event["data"]) for event in events], payloads * 4)
+                self.assertEqual([event["key"] for event in events], ["key-0", "key-1"] * 6)
+                self.assertEqual([event["headers"] for event in events], [{"tenant": "a", "trace": '"b": c'}] * 12)
+
     def check_costs(self, figures):
         self.assertEqual(figures["durability"], "quorum-disk")
         self.assertEqual([node["leads"] for node in figures["nodes"]].count(True), 1)
@@ -170,6 +189,7 @@ class Bench(unittest.TestCase):
                 r"in all +sent \d+, stored \d+, duplicates 0, refused 0, unanswered 0\n"
                 r"cpu s/M +(n\d\*? [\d.]+  ){3}all [\d.]+  this program [\d.]+\n"
                 r"disk +(n\d\*? \d+ flushes/s \(\d+ events each\) *){3}\n"
+                r"(missed .*\n)?"
                 r"clean up +weir topic rm --match 'bench/\*\*' --server '[\d.:,]+'\n\Z"
             ),
         )
@@ -240,6 +260,13 @@ class Bench(unittest.TestCase):
             ["pub", "--dup", "nan"],
             ["pub", "--events", "-1"],
             ["pub", "--topic", "t" * 256],
+            ["pub", "--file", self.cluster.folder / "absent"],
+            ["pub", "--file", self.cluster.folder],
+            ["pub", "--file", __file__, "--payload", "100"],
+            ["pub", "--header", "no colon"],
+            ["pub", "--header", "a: b\r\nHost: c"],
+            ["pub", "--header", "a: b", "--header", "A: c"],
+            ["sub", "--stored", "--topic", "t", "--keys", "2"],
         ):
             code, out, words = bench(self.cluster, *arguments)
             self.assertEqual((code, out), (2, ""), (arguments, words))
@@ -307,6 +334,20 @@ class Options(unittest.TestCase):
         for protocol, data in (("ws", "text"), ("bin", "json"), ("http", "text"), ("ndjson", "json")):
             load = ["e2e", "--topic", "scratch", "--events", 3, "--protocol", protocol, "--data", data]
             self.assertEqual(bench_json(self, self.cluster, *load)["delivered"], 3)
+
+    def test_payloads_pack_about_as_real_ones_do(self):
+        for size in (128, 1024):
+            topic = f"packed/{size}"
+            load = ["--protocol", "bin", "--batch", 100, "--payload", size, "--events", MIB // 4 // size]
+            bench_json(self, self.cluster, "pub", *load, "--topic", topic)
+            block = "".join(event["data"] for event in self.broker.client.events(topic)).encode()
+            self.assertAlmostEqual(len(block) / len(lzma.compress(block)), 6, delta=3)
+
+    def test_a_rate_that_is_missed_is_explained(self):
+        code, out, words = bench(self.cluster, "pub", "--protocol", "ndjson", "--rate", 1e6, "--seconds", 2)
+        self.assertEqual(code, 0, words)
+        self.assertIn("one request at a time on each connection", out)
+        self.assertRegex(out, r"\nmissed +\d % of --rate was reached: .*(--clients or --batch|larger batches)")
 
     def test_times_and_sizes_take_units(self):
         load = ["pub", "--events", 5, "--seconds", "1m", "--warm-up", "0s", "--payload", "1KiB"]
@@ -378,6 +419,7 @@ def drawn_options(dice):
     """Returns a command and its options; a flag has the value None."""
     work = dice.choice(["pub", "sub", "e2e", "fanout"])
     choices = {"--protocol": [name for name, _ in PROTOCOLS], "--payload": [16, 160, 5000], "--data": ["text", "json"]}
+    choices |= {"--keys": [1, 7], "--header": ["data: {}"]}
     if work != "sub":
         choices |= {"--batch": [1, 7, 65536], "--clients": [1, 3], "--in-flight": [1, 10, 10_000_000]}
         choices |= {"--rate": [0, 2000, 1e8], "--warm-up": [0, 50], "--dup": ["0%", "30%", "99%"], "--no-ids": [None]}
