@@ -480,7 +480,7 @@ TEST_F(LiveDelivery, EqualHeaderFiltersAreEvaluatedOnceForAnEvent) {
   run();
   publish({{.key = "a", .headers = {{"status", "paid"}}}, {.key = "a", .headers = {{"status", "failed"}}}});
   run();
-  EXPECT_EQ(thread->live().router().filters().counts().evaluations, 2U);
+  EXPECT_EQ(thread->live().router().filters().counts().evaluations, 1U) << "the first event finds no filter";
   for (const Subscriber& subscriber : subscribers) { ASSERT_THAT(subscriber.got, testing::ElementsAre(Position{2})); }
 }
 
@@ -515,7 +515,8 @@ TEST_F(LiveDelivery, FiltersThatRejectALargeEntryReadItByCursorInsteadOfHoldingT
   events.back().headers = {{"user", "7"}};
   publish(events);
   run();
-  EXPECT_LE(thread->live().router().filters().counts().visits, 100U);
+  const FilterIndex::Counts counts = thread->live().router().filters().counts();
+  EXPECT_LT(counts.lookups + counts.visits, events.size());
   for (const Subscriber& subscriber : subscribers) {
     check_complete(subscriber);
     EXPECT_TRUE(subscriber.feed->is_live());

@@ -76,12 +76,12 @@ std::optional<std::string_view> header_value(const ReadEvent& event, std::string
   return value;
 }
 
-void find_header_names(const ReadEvent& event, std::vector<std::string>& names) {
-  names.clear();
+void for_each_header(const ReadEvent& event, const std::function<void(std::string_view, std::string_view)>& take) {
+  std::string name;
   for (const std::uint32_t row : header_rows(event)) {
-    std::string name(header_in_row(event, row).name);
+    name = header_in_row(event, row).name;
     std::ranges::transform(name, name.begin(), lowered);
-    if (!name.empty() && std::ranges::find(names, name) == names.end()) { names.push_back(std::move(name)); }
+    if (!name.empty()) { take(name, event.entry->columns().header_value.at(row)); }
   }
 }
 

@@ -10,7 +10,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "broker/core/ports/reading.hpp"
 
@@ -40,7 +39,8 @@ struct EventFilter {
 /// null.
 [[nodiscard]] std::optional<std::string_view> header_value(const ReadEvent& event, std::string_view name);
 
-/// Replaces `names` by those of the event's headers, in lower case and each once.
-void find_header_names(const ReadEvent& event, std::vector<std::string>& names);
+/// Calls `take` with the name, in lower case, and the value of each header. Among them is whatever header_value()
+/// finds.
+void for_each_header(const ReadEvent& event, const std::function<void(std::string_view, std::string_view)>& take);
 
 }  // namespace weir::broker

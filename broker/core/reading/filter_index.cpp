@@ -1,79 +1,145 @@
 #include "broker/core/reading/filter_index.hpp"
 
 #include <algorithm>
-#include <utility>
+#include <array>
+#include <span>
+#include <string>
+#include <string_view>
 
 #include "raft/check.hpp"
+#include "values/checksum.hpp"
+#include "values/little_endian.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// In place of the hash of a key or of a header, in a term that has none.
+constexpr std::array<std::uint64_t, 1> kAny{};
+/// A filter gets pairs of a key and a value as its terms if they are at most so many for each key and value that it
+/// has. EventFilter::bytes() covers that many rows.
+constexpr std::size_t kPairsPerTerm = 2;
+
+[[nodiscard]] std::uint64_t hash_of_header(std::string_view name, std::string_view value) {
+  return xxh3(value, xxh3(name));
+}
+
+[[nodiscard]] std::uint64_t term_of(std::uint64_t scope, std::uint64_t key, std::uint64_t header) {
+  std::array<char, sizeof key + sizeof header> bytes{};
+  little_endian::store(bytes.data(), key);
+  little_endian::store(&bytes[sizeof key], header);
+  return xxh3(std::string_view(bytes.data(), bytes.size()), scope);
+}
+
+[[nodiscard]] std::vector<std::uint64_t> terms_of(std::uint64_t scope, std::span<const std::uint64_t> keys,
+                                                  std::span<const std::uint64_t> headers) {
+  std::vector<std::uint64_t> terms;
+  terms.reserve(keys.size() * headers.size());
+  for (const std::uint64_t key : keys) {
+    for (const std::uint64_t header : headers) { terms.push_back(term_of(scope, key, header)); }
+  }
+  return terms;
+}
+
+}  // namespace
 
 void FilterIndex::add(std::uint64_t scope, const EventFilter& filter, Owner& owner) {
   WEIR_CHECK(!filter.keys.empty() || !filter.headers.empty());
-  Row row{.owner = &owner, .filter = &filter};
+  const auto [place, is_new] =
+      listings_.try_emplace(&owner, Listing{.owner = &owner, .scope = scope, .filter = &filter});
+  WEIR_CHECK(is_new);
+  Listing& listing = place->second;
   if (!filter.headers.empty()) {
-    row.result = &results_[filter.headers];
-    ++row.result->filter_count;
+    listing.result = &results_[filter.headers];
+    ++listing.result->filter_count;
   }
-  for (const std::string& key : filter.keys) { rows_[Term{scope, "", key}].push_back(row); }
-  if (!filter.keys.empty()) { return; }
-  const auto& [name, wanted] = rarest_header(scope, filter);
-  for (const std::string& value : wanted) { rows_[Term{scope, name, value}].push_back(row); }
+  const std::vector<Term> terms = rarest_terms(scope, filter);
+  listing.rows.reserve(terms.size());
+  for (const Term term : terms) {
+    Rows& rows = rows_[term];
+    listing.rows.emplace_back(term, rows.insert(rows.end(), &listing));
+  }
 }
 
-const EventFilter::Headers::value_type& FilterIndex::rarest_header(std::uint64_t scope,
-                                                                   const EventFilter& filter) const {
-  const auto row_count = [&](const EventFilter::Headers::value_type& header) {
+std::vector<FilterIndex::Term> FilterIndex::rarest_terms(std::uint64_t scope, const EventFilter& filter) const {
+  std::vector<std::uint64_t> keys;
+  keys.reserve(filter.keys.size());
+  for (const std::string& key : filter.keys) { keys.push_back(xxh3(key)); }
+  if (filter.headers.empty()) { return terms_of(scope, keys, kAny); }
+  std::vector<std::vector<Term>> ways;
+  for (const auto& [name, wanted] : filter.headers) {
+    std::vector<std::uint64_t> headers;
+    headers.reserve(wanted.size());
+    for (const std::string& value : wanted) { headers.push_back(hash_of_header(name, value)); }
+    const bool has_pairs =
+        !keys.empty() && keys.size() * headers.size() <= kPairsPerTerm * (keys.size() + headers.size());
+    ways.push_back(has_pairs ? terms_of(scope, keys, headers) : terms_of(scope, kAny, headers));
+    if (!has_pairs && !keys.empty()) { ways.push_back(terms_of(scope, keys, kAny)); }
+  }
+  const auto row_count = [this](const std::vector<Term>& terms) {
     std::size_t count = 0;
-    for (const std::string& value : header.second) {
-      const auto rows = rows_.find(TermView{scope, header.first, value});
+    for (const Term term : terms) {
+      const auto rows = rows_.find(term);
       count += rows == rows_.end() ? 0 : rows->second.size();
     }
     return count;
   };
-  return *std::ranges::min_element(filter.headers, {}, row_count);
+  return std::move(*std::ranges::min_element(ways, {}, row_count));
 }
 
-void FilterIndex::remove(std::uint64_t scope, const EventFilter& filter, const Owner& owner) {
-  for (const std::string& key : filter.keys) { unlist({scope, "", key}, owner); }
-  for (const auto& [name, wanted] : filter.headers) {
-    for (const std::string& value : wanted) { unlist({scope, name, value}, owner); }
+void FilterIndex::remove(const Owner& owner) {
+  const auto node = listings_.extract(&owner);
+  WEIR_CHECK(!node.empty());
+  const Listing& listing = node.mapped();
+  for (const auto& [term, row] : listing.rows) {
+    const auto rows = rows_.find(term);
+    rows->second.erase(row);
+    if (rows->second.empty()) { rows_.erase(rows); }
   }
-  const auto result = results_.find(filter.headers);
-  if (result != results_.end() && --result->second.filter_count == 0) { results_.erase(result); }
-}
-
-void FilterIndex::unlist(const TermView& term, const Owner& owner) {
-  const auto rows = rows_.find(term);
-  if (rows == rows_.end()) { return; }
-  std::erase_if(rows->second, [&owner](const Row& row) { return row.owner == &owner; });
-  if (rows->second.empty()) { rows_.erase(rows); }
+  if (listing.result != nullptr && --listing.result->filter_count == 0) { results_.erase(listing.filter->headers); }
 }
 
 void FilterIndex::find(std::uint64_t scope, const ReadEvent& event, std::vector<Owner*>& found) {
   found.clear();
-  visit({scope, "", event.entry->key(event.ordinal)}, event, found);
+  ++searches_;
+  const std::uint64_t key = xxh3(event.entry->key(event.ordinal));
+  visit(term_of(scope, key, kAny.front()), scope, event, found);
   if (results_.empty()) { return; }
-  if (std::exchange(names_of_, event.position) != event.position) { find_header_names(event, names_); }
-  for (const std::string& name : names_) {
-    if (const auto value = header_value(event, name)) { visit({scope, name, *value}, event, found); }
+  if (std::exchange(headers_of_, event.position) != event.position) {
+    headers_.clear();
+    for_each_header(event, [this](std::string_view name, std::string_view value) {
+      headers_.push_back(hash_of_header(name, value));
+    });
+    std::ranges::sort(headers_);
+    headers_.erase(std::ranges::unique(headers_).begin(), headers_.end());
+  }
+  for (const std::uint64_t header : headers_) {
+    visit(term_of(scope, kAny.front(), header), scope, event, found);
+    visit(term_of(scope, key, header), scope, event, found);
   }
 }
 
-void FilterIndex::visit(const TermView& term, const ReadEvent& event, std::vector<Owner*>& found) {
+void FilterIndex::visit(Term term, std::uint64_t scope, const ReadEvent& event, std::vector<Owner*>& found) {
+  ++counts_.lookups;
   const auto rows = rows_.find(term);
   if (rows == rows_.end()) { return; }
   counts_.visits += rows->second.size();
-  for (const Row& row : rows->second) {
-    if (row.result == nullptr || matches_headers(row, event)) { found.push_back(row.owner); }
+  const std::string_view key = event.entry->key(event.ordinal);
+  for (Listing* const listing : rows->second) {
+    // An event may have a header twice, with two values of one filter.
+    if (listing->scope != scope || std::exchange(listing->visited_in, searches_) == searches_) { continue; }
+    const bool has_key = listing->filter->keys.empty() || listing->filter->keys.contains(key);
+    if (has_key && (listing->result == nullptr || matches_headers(*listing, event))) {
+      found.push_back(listing->owner);
+    }
   }
 }
 
-bool FilterIndex::matches_headers(const Row& row, const ReadEvent& event) {
-  Result& result = *row.result;
+bool FilterIndex::matches_headers(const Listing& listing, const ReadEvent& event) {
+  Result& result = *listing.result;
   if (result.of != event.position) {
     ++counts_.evaluations;
     result.of = event.position;
-    result.matches = row.filter->matches_headers(event);
+    result.matches = listing.filter->matches_headers(event);
   }
   return result.matches;
 }

@@ -91,7 +91,7 @@ Position LiveRouter::reached(const Member& member) const {
 void LiveRouter::erase(Channel& channel) {
   Route& route = *channel.route;
   const Filter& filter = *channel.filter;
-  if (filter) { filters_.remove(route.number, *filter, channel); }
+  if (filter) { filters_.remove(channel); }
   route.channels.erase(route.channels.find(filter));
   if (!route.channels.empty()) { return; }
   const std::uint64_t number = route.number;
@@ -176,9 +176,9 @@ void LiveRouter::distribute(Route& route, const ReadEvent& event, const AppliedT
 }
 
 void LiveRouter::distribute_by_filter(Route& route, const ReadEvent& event, const AppliedTopic& topic) {
-  const std::uint64_t visits_before = filters_.counts().visits;
+  const FilterIndex::Counts before = filters_.counts();
   filters_.find(route.number, event, found_channels_);
-  filter_steps_ += 1 + filters_.counts().visits - visits_before;
+  filter_steps_ += (filters_.counts().lookups - before.lookups) + (filters_.counts().visits - before.visits);
   for (FilterIndex::Owner* const found : found_channels_) { append(static_cast<Channel&>(*found), event, topic); }
   // Those whose filters reject the closing event learn by a read that their topic is closed.
   if (event.position == topic.lifecycle.closed_at && route.selector->single_topic()) { end(route, event.position); }

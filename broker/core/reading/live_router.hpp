@@ -161,7 +161,7 @@ class LiveRouter {
   std::size_t served_count_ = 0;  ///< of the first of them, since it came to the front
   Member* serving_ = nullptr;     ///< null once it has left
   std::size_t held_events_ = 0;
-  std::uint64_t filter_steps_ = 0;  ///< for the present entry: searches, and filters that they have visited
+  std::uint64_t filter_steps_ = 0;  ///< for the present entry: terms looked up, and filters visited
   raft::Index index_passed_;
   Position position_;
   Position stale_before_;
