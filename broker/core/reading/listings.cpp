@@ -58,14 +58,14 @@ std::optional<GroupInfo> Listings::group(std::string_view name, GroupDetail deta
 
 /// Counts the events of a group after a position. Stays where it is, as the searches refer to the selector.
 struct Listings::Measuring {
-  Measuring(const LocalState& state, const GroupInfo& group, Position from)
+  Measuring(const LocalState& state, const GroupInfo& group, Position from, std::size_t& looks)
       : selector(selector_of(group)),
         shelf(state.shelf()),
         packed_after(std::max(from, state.removed_to())),
         after(std::max(packed_after, shelf->last_position)),
         count(state, selector, after),
         oldest(state, selector),
-        removed(count_removed(state, selector, packed_after)) {}
+        removed(count_removed(state, selector, packed_after, looks)) {}
 
   /// False: not known yet.
   bool go_on(std::size_t& looks) {
@@ -153,7 +153,7 @@ bool Listings::measure(const std::shared_ptr<GroupListing>& shared, std::size_t 
     const GroupInfo& group = listing.groups[listing.measured];
     // If the shelf has grown, rows that were not counted yet may be gone.
     if (!listing.measuring || listing.measuring->shelf->last_position != state_.shelf()->last_position) {
-      listing.measuring.emplace(state_, group, listing.has_lag ? group.frontier : group.committed);
+      listing.measuring.emplace(state_, group, listing.has_lag ? group.frontier : group.committed, looks);
     }
     const std::size_t before = looks;
     const bool is_measured = listing.measuring->go_on(looks);

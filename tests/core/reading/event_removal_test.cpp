@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/core/reading/live_source.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "tests/support/core/instructions.hpp"
 #include "tests/support/core/kafka_samples.hpp"
 #include "tests/support/core/packed_node.hpp"
@@ -364,6 +365,25 @@ TEST(RemovalCosts, AFullTableRefusesMoreAndCostsOtherTopicsNothing) {
   const std::vector<std::uint64_t> after = costs();
   // A look-up for each of the 100 events would take three times the margin.
   for (std::size_t i = 0; i < before.size(); ++i) { EXPECT_LE(after[i], before[i] + 4'000) << i; }
+}
+
+TEST(RemovalCosts, OfAGroupsLagAreFarBelowThoseOfItsRemovedEvents) {
+  constexpr std::uint64_t kRemoved = 20'000;
+  RemovingNode node;
+  for (std::uint64_t n = 0; n < kRemoved; n += 1'000) { node.publish(std::string(1'000, 'a')); }
+  node.publish("bbb");
+  node.remove(RemovingNode::ByKey{.key = "a"});
+  ASSERT_EQ(node.waiting(), kRemoved);
+  const Selector selector = selector_of({"t"});
+  for (const std::uint64_t after : {0U, 1U, 63U, 64U, 12'345U, 19'999U, 20'000U}) {
+    std::size_t looks = kLooksPerTurn;
+    EXPECT_EQ(count_removed(node.on.state(), selector, Position{after}, looks), kRemoved - after);
+    EXPECT_LT(looks, kLooksPerTurn) << "it is charged to the turn";
+  }
+  if (!kCountsInstructions) { return; }
+  std::size_t looks = kLooksPerTurn;
+  const auto count = [&] { static_cast<void>(count_removed(node.on.state(), selector, Position{5}, looks)); };
+  EXPECT_LT(instructions_of(count), 3 * kRemoved) << "a walk takes more than ten for each";
 }
 
 TEST(RemovalCosts, ACheckpointOnlyCopiesAFullTableThatHasNotChanged) {

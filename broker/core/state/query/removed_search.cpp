@@ -1,8 +1,6 @@
 #include "broker/core/state/query/removed_search.hpp"
 
 #include <algorithm>
-#include <iterator>
-#include <set>
 #include <vector>
 
 #include "broker/core/state/query/topic_search.hpp"
@@ -12,9 +10,12 @@ namespace {
 
 /// So many names are compared in about ten microseconds.
 constexpr std::size_t kRemovedTopicsSeenMax = 256;
+/// Adding up the sizes of so many blocks takes about as long as comparing a name.
+constexpr std::size_t kBlocksPerLook = 64;
 
 struct MatchingRemovals {
-  std::vector<const std::set<Position>*> topics;
+  std::vector<const BlockSet<Position>*> topics;
+  std::size_t looks = 0;  ///< that the search has taken
   bool is_complete = true;
 };
 
@@ -26,12 +27,14 @@ struct MatchingRemovals {
     for (const auto& [topic, positions] : by_topic) {
       if (selector.matches(state.topics()[topic].name)) { found.topics.push_back(&positions); }
     }
+    found.looks = by_topic.size();
     return found;
   }
   std::size_t looks = kRemovedTopicsSeenMax;
   found.is_complete = TopicWalk().go_on(state, selector, looks, [&](TopicId topic) {
     if (const auto own = by_topic.find(topic); own != by_topic.end()) { found.topics.push_back(&own->second); }
   });
+  found.looks = kRemovedTopicsSeenMax - looks;
   return found;
 }
 
@@ -42,15 +45,16 @@ bool may_have_removed(const StateView& state, const Selector& selector, Position
   if (rows.empty() || rows.rbegin()->first <= after) { return false; }
   const MatchingRemovals found = matching_removals(state, selector);
   return !found.is_complete ||
-         std::ranges::any_of(found.topics, [after](const auto* positions) { return *positions->rbegin() > after; });
+         std::ranges::any_of(found.topics, [after](const auto* positions) { return positions->back() > after; });
 }
 
-std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after) {
+std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after, std::size_t& looks) {
+  const MatchingRemovals found = matching_removals(state, selector);
+  looks -= std::min(looks, found.looks);
   std::uint64_t count = 0;
-  for (const auto* const positions : matching_removals(state, selector).topics) {
-    count += after < *positions->begin()
-                 ? positions->size()
-                 : static_cast<std::size_t>(std::distance(positions->upper_bound(after), positions->end()));
+  for (const auto* const positions : found.topics) {
+    count += positions->count_from(positions->upper_bound(after));
+    looks -= std::min(looks, 1 + (positions->block_count() / kBlocksPerLook));
   }
   return count;
 }

@@ -2,6 +2,7 @@
 // Runs on the core strand.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 #include "broker/core/ports/reading.hpp"
@@ -12,6 +13,8 @@ namespace weir::broker {
 /// False: no matching event after this position is in RemovedEvents.
 [[nodiscard]] bool may_have_removed(const StateView& state, const Selector& selector, Position after = {});
 /// How many such events there are. It may be too few if hundreds of topics match, and hundreds have removed events.
-[[nodiscard]] std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after);
+/// It counts `looks` down by its cost, of at most a few hundred.
+[[nodiscard]] std::uint64_t count_removed(const StateView& state, const Selector& selector, Position after,
+                                          std::size_t& looks);
 
 }  // namespace weir::broker

@@ -64,6 +64,14 @@ class BlockSet {
     return place != end() && Key{}(*place) == key ? place : end();
   }
 
+  /// How many values there are from `place` on. It visits each block from there, so its cost is at most block_count().
+  [[nodiscard]] std::size_t count_from(Iterator place) const {
+    std::size_t count = 0;
+    for (auto block = place.block_; block != blocks_.end(); ++block) { count += block->size(); }
+    return count - place.slot_;
+  }
+  [[nodiscard]] std::size_t block_count() const { return blocks_.size(); }
+
   /// Replaces a value with the same key.
   void put(const T& value) {
     Iterator place = lower_bound(Key{}(value));

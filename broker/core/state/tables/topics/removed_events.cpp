@@ -35,8 +35,7 @@ void RemovedEvents::toggle(Position position, Row row) {
 
 void RemovedEvents::add(Position position, Row row) {
   rows_.emplace_hint(rows_.end(), position, row);
-  std::set<Position>& own = by_topic_[row.topic];
-  own.insert(own.end(), position);
+  by_topic_[row.topic].put(position);
   toggle(position, row);
 }
 

@@ -5,16 +5,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 
 #include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/tables/topics/block_set.hpp"
 #include "broker/core/state/tables/topics/event_index.hpp"
 #include "wire/position_set.hpp"
 
 namespace weir::broker {
 
-/// They take 11 MiB of memory, and 2 MB of a checkpoint.
+/// They take 8 MiB of memory, or 30 MiB if each has a topic of its own, and 2 MB of a checkpoint.
 inline constexpr std::size_t kRemovedEventsMax = 100'000;
 
 class RemovedEvents {
@@ -25,7 +25,7 @@ class RemovedEvents {
   };
   using Rows = std::map<Position, Row>;
   /// No set is empty.
-  using ByTopic = std::map<TopicId, std::set<Position>>;
+  using ByTopic = std::map<TopicId, BlockSet<Position>>;
 
   [[nodiscard]] const Rows& rows() const { return rows_; }
   [[nodiscard]] const ByTopic& by_topic() const { return by_topic_; }
