@@ -15,6 +15,10 @@ namespace {
 /// How much a stream reads and writes at a time: enough for a fast topic to need few system calls, and little enough to
 /// keep the memory of each slow reader small.
 constexpr ReadTurns::Size kPerWrite{.events = 1000, .bytes = std::size_t{256} << 10U};
+/// A replay learns from a failed write that its client has left, and one whose filter matches nothing never writes. So
+/// after this many empty reads in a row, it watches the connection. That cannot tell a client that has left from one
+/// that has only closed its sending side, which is why it does not watch at once.
+constexpr std::uint32_t kUnwatchedEmptyReadsMax = 256;
 
 }  // namespace
 
@@ -77,6 +81,7 @@ void StreamBody::send(const Step& step) {
   connection_->session()->traffic().events_out += step.events.size();
   if (is_replay()) {
     read_at_ = Clock::now();
+    watch_if_silent(step);
   } else {
     if (step.renews_cursor) {
       text_.append_control(text, "caught-up", feeds_.caught_up(subscription_->cursor()), subscription_->event_id());
@@ -88,6 +93,12 @@ void StreamBody::send(const Step& step) {
   write(std::move(text));
   if (step.finished) { end(Ending::whole); }
   if (!std::exchange(has_read_, true) && connection_->is_sent_away()) { connection_->interrupted().notify(); }
+}
+
+void StreamBody::watch_if_silent(const Step& step) {
+  if (empty_reads_ == kUnwatchedEmptyReadsMax) { return; }
+  empty_reads_ = step.events.empty() ? empty_reads_ + 1 : 0;
+  if (empty_reads_ == kUnwatchedEmptyReadsMax) { connection_->watch(); }
 }
 
 /// `left`: how many events a bounded stream has yet to send.

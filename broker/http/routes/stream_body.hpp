@@ -57,6 +57,7 @@ class StreamBody final : private FeedTransport {
   void write(std::string text);
   /// Writes what is pending. False: the client is gone, or the body has ended.
   boost::asio::awaitable<bool> flush();
+  void watch_if_silent(const Step& step);
   [[nodiscard]] bool is_replay() const { return subscription_->delivery().plan().mode == Mode::replay; }
   [[nodiscard]] bool is_bare() const { return subscription_->rendering().format == Format::text; }
 
@@ -70,6 +71,7 @@ class StreamBody final : private FeedTransport {
   std::size_t counted_ = 0;  ///< of both, in queued()
   bool is_flushing_ = false;
   bool has_read_ = false;
+  std::uint32_t empty_reads_ = 0;  ///< of a replay, in a row, until it watches its connection
   Ending ending_ = Ending::none;
   Clock::time_point written_at_ = Clock::now();
   Clock::time_point read_at_ = Clock::now();

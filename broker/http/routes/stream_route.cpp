@@ -21,7 +21,7 @@ constexpr std::uint32_t kHeadTimeoutMs = 1000;
 constexpr auto kOpenPause = std::chrono::seconds(1);
 
 /// Counts a stream as open, and watches for its client to leave. A replay's client may close its sending side after the
-/// request, so only a failed write shows that it has left.
+/// request, so it is watched only once the replay has nothing to write (StreamBody::watch_if_silent).
 class OpenStream {
  public:
   OpenStream(std::shared_ptr<Connection> connection, Mode mode) : connection_(std::move(connection)) {
