@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <variant>
 #include <vector>
 
 #include "bench/micro/samples.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
+#include "broker/core/state/query/id_prefetch.hpp"
 
 namespace weir::bench::micro {
 namespace {
@@ -28,11 +30,11 @@ Log log_of(std::size_t events, Ids ids) {
 }
 
 std::uint64_t apply_one(broker::LocalState& machine, const broker::DecodedEntryPtr& entry, const Log& log) {
-  const broker::RunPlaces none;
   const auto hashes = broker::id_hashes(*entry);
-  benchmark::DoNotOptimize(broker::IdSearch(machine).lookups(*entry, hashes, none));
-  const auto earlier = [&log](raft::Index index) { return log[index.value - 1]; };
-  return machine.apply(entry, hashes, earlier, none).stored;
+  broker::IdPrefetch prefetch(machine, entry, hashes);
+  const auto need = prefetch.resume(SIZE_MAX, [&log](raft::Index index) { return log[index.value - 1]; });
+  WEIR_CHECK(std::holds_alternative<broker::IdPrefetch::Nothing>(need));
+  return machine.apply(prefetch.past(), hashes).stored;
 }
 
 void apply_entries(benchmark::State& state, Ids ids) {

@@ -176,6 +176,7 @@ Counters Node::counters() const {
   counters.tables.removed_topics = parts_->state.topics().removed_count();
   counters.tables.forgotten_topics = parts_->state.topics().forgotten().count();
   counters.tables.removed_events = parts_->state.tables().removed_events.rows().size();
+  counters.ids.apply = parts_->applier.peaks();
   counters.ids.in_memory = parts_->state.ids().index().size();
   counters.ids.memory_bytes = parts_->state.ids().index().memory_bytes();
   count_runs(parts_->state.ids().runs(), counters.ids);

@@ -46,6 +46,7 @@ broker::NodeConfig SimNode::config() {
   if (has_small_limits) { draw_small_limits(config); }
   has_short_turns_ = config.looks_per_turn < broker::kLooksPerTurn;
   world_.adapt(config);
+  world_.checkers->budgets.starts(*this, config);
   return config;
 }
 
@@ -282,9 +283,11 @@ void SimNode::resume() {
 void SimNode::read(const broker::Selector& selector, const broker::ReadState& from, broker::ReadLimits limits,
                    BatchDone done) {
   node_->read(selector, from, limits,
-              [this, asked_at = node_->state().applied_index(),
+              [this, asked_at = node_->state().applied_index(), asked_in = world_.checkers->budgets.turns(*this),
+               is_of_state = from.baseline.is_state,
                done = std::move(done)](std::expected<broker::ReadBatch, broker::ReadError> batch) mutable {
                 if (batch) { world_.checkers->readers.returned(*batch, asked_at); }
+                if (batch && !is_of_state) { world_.checkers->budgets.returned(*this, *batch, asked_in); }
                 done(std::move(batch));
               });
 }

@@ -14,6 +14,8 @@ constexpr std::size_t kRefillBytes = std::size_t{4} << 20U;
 /// How much one turn on the core strand applies, by cost_of(). Heartbeats wait for it, about 5 ms. An entry of one
 /// request may cost more, and then takes several turns.
 constexpr std::size_t kTurnCost = std::size_t{1} << 20U;
+/// The size of the cache follows `limits.memory`. What a prefetch reads at a time is this share of it.
+constexpr std::size_t kCacheSharePerPrefetch = 8;
 
 }  // namespace
 
@@ -21,6 +23,7 @@ Applier::Applier(LocalState& state, std::size_t cache_bytes, std::size_t looks, 
                  Life& life, Hooks hooks)
     : state_(state),
       cache_(cache_bytes),
+      prefetch_bytes_(std::clamp<std::size_t>(cache_bytes / kCacheSharePerPrefetch, 1, kRefillBytes)),
       events_per_turn_((looks + 1) / 2),  // each takes as long as two looks, or longer if its topic is new
       replica_(replica),
       disk_(disk),
@@ -40,6 +43,7 @@ void Applier::pause() {
   configs_.clear();
   applying_.reset();
   next_.clear();
+  waits_for_runs_ = false;
 }
 
 void Applier::resume(raft::Entry config) {
@@ -59,7 +63,7 @@ void Applier::pump() {
       cost += kTurnCost;
     } else {
       if (queue_.empty() && !refill()) { break; }
-      if (failed_ || !look_up(*queue_.front())) { break; }
+      if (failed_ || !look_up(queue_.front())) { break; }
       cost += cost_of(*queue_.front()) + 1;
       begin_front();
     }
@@ -123,93 +127,110 @@ bool Applier::ends_turn(const DecodedEntry& entry) {
   return is_cut_short_;
 }
 
-bool Applier::look_up(const DecodedEntry& entry) {
+void Applier::follow_moved_ids() {
   if (runs_ != state_.ids().runs()) {
-    // Ids have moved from the table to the disk since the runs were asked.
-    next_.places.clear();
-    next_.lookups.reset();
+    // From the table to the disk.
+    next_.drop_prefetch();
     runs_ = state_.ids().runs();
     waits_for_runs_ = false;
   }
-  if (shelf_.lock() != state_.shelf()) {
-    // Ids have moved from the log into packs, or from one pack into another.
-    next_.packed.reset();
-    next_.lookups.reset();
-    shelf_ = state_.shelf();
+  if (const ShelfPtr& shelf = state_.shelf(); shelf_.lock() != shelf) {
+    // From the log into packs, or from one pack into another. An eviction moves none.
+    if (next_.shelf != nullptr && (next_.shelf->last_index != shelf->last_index || next_.shelf->runs != shelf->runs)) {
+      next_.drop_prefetch();
+    }
+    shelf_ = shelf;
     waits_for_shelf_ = false;
   }
-  if (waits_for_shelf_) { return false; }
+}
+
+bool Applier::look_up(const DecodedEntryPtr& entry) {
+  follow_moved_ids();
+  if (waits_for_runs_ || waits_for_shelf_) { return false; }
   if (!next_.hashes) {
-    next_.hashes = id_hashes(entry);
-    if (ends_turn(entry)) { return false; }
+    next_.hashes = id_hashes(*entry);
+    if (ends_turn(*entry)) { return false; }
   }
-  if (!next_.lookups) { next_.lookups.emplace(); }
-  is_cut_short_ = !IdSearch(state_).go_on(entry, *next_.hashes, next_.places, events_per_turn_, *next_.lookups);
-  if (is_cut_short_) { return false; }
-  auto [keys, entries, packed] = std::move(next_.lookups->found);
-  next_.lookups.reset();
-  if (!packed.empty() && !next_.packed) { ask_packs(std::move(packed)); }
-  if (!keys.empty()) {
-    if (waits_for_runs_) { return false; }
-    ask_runs(std::move(keys));
+  if (!next_.prefetch) {
+    next_.prefetch.emplace(state_, entry, *next_.hashes);
+    next_.shelf = state_.shelf();
   }
-  for (const raft::Index index : entries) {
-    if (next_.entries.contains(index)) { continue; }
-    if (auto cached = cache_.find(index)) {
-      next_.entries.emplace(index, std::move(cached));
-    } else {
-      read_one(index);
-    }
+  const std::uint64_t visits_before = next_.prefetch->visits();
+  IdPrefetch::Need need =
+      next_.prefetch->resume(events_per_turn_, [this](raft::Index index) { return earlier_entry(index); });
+  peaks_.step_work = std::max(peaks_.step_work, next_.prefetch->visits() - visits_before);
+  if (std::holds_alternative<IdPrefetch::Nothing>(need)) { return true; }
+  if (auto* const packs = std::get_if<IdPrefetch::Packs>(&need)) {
+    next_.packs = std::make_shared<PackedIdSearch>(*next_.shelf, std::move(packs->names));
+    ask_packs();
+  } else if (auto* const runs = std::get_if<IdPrefetch::Runs>(&need)) {
+    ask_runs(std::move(runs->keys));
+  } else if (const auto* const entries = std::get_if<IdPrefetch::Entries>(&need)) {
+    read_earlier(entries->first, entries->last);
   }
-  return reads_ == 0;
+  // Unless the disk has yet to respond, nothing else would resume it.
+  is_cut_short_ = reads_ == 0;
+  return false;
 }
 
 void Applier::ask_runs(std::vector<storage::IdKey> keys) {
   ++reads_;
-  auto asked = keys;
-  disk_.find_ids(state_.ids().runs(), std::move(keys),
-                 scope().guard([this, asked_of = runs_, asked = std::move(asked)](
-                                   std::expected<std::vector<storage::KeyedPlace>, storage::Error> found) {
+  disk_.find_ids(runs_, std::move(keys),
+                 scope().guard([this](std::expected<std::vector<storage::KeyedPlace>, storage::Error> found) {
                    --reads_;
-                   if (!found && !storage::has_damaged(asked_of)) {
+                   if (!found && !storage::has_damaged(runs_)) {
                      fail(found.error());
                      return;
                    }
-                   if (found && asked_of == runs_) { add_places(asked, *found, next_.places); }
+                   found ? next_.prefetch->add_places(*found) : next_.drop_prefetch();
                    waits_for_runs_ = !found;
                    pump();
                    if (waits_for_runs_) { hooks_.stalled(); }
                  }));
 }
 
-void Applier::ask_packs(std::vector<PackedName> names) {
+void Applier::ask_packs() {
   ++reads_;
-  look_up_packed_ids(disk_, state_.shelf(), std::move(names), scope().guard([this](PackResult<PackedIds> found) {
-    --reads_;
-    waits_for_shelf_ = !found;
-    if (found) {
-      next_.packed = *std::move(found);
-    } else {
-      hooks_.pack_trouble(found.error());
-      hooks_.stalled();
-    }
-    pump();
-  }));
+  in_lane(
+      disk_, Lane::lookups,
+      [shelf = next_.shelf, search = next_.packs, bytes_max = prefetch_bytes_] { return search->next(bytes_max); },
+      scope().guard([this](PackResult<PackedIds> found) {
+        --reads_;
+        if (found) {
+          next_.prefetch->add_rows(*std::move(found));
+          if (!next_.packs->is_done()) { return ask_packs(); }
+          next_.packs.reset();
+        } else {
+          shelf_ = next_.shelf;
+          waits_for_shelf_ = true;
+          next_.drop_prefetch();
+          hooks_.pack_trouble(found.error());
+          hooks_.stalled();
+        }
+        pump();
+      }));
 }
 
-void Applier::read_one(raft::Index index) {
-  read(index, index, 1, [this, index](const std::vector<raft::Entry>& found) {
-    auto decoded = decode(found.front());
-    if (!decoded) {
-      fail(not_understood(decoded.error()));
-      return;
+DecodedEntryPtr Applier::earlier_entry(raft::Index index) {
+  const auto read = std::ranges::lower_bound(next_.entries, index, {}, &DecodedEntry::index);
+  return read != next_.entries.end() && (*read)->index == index ? *read : cache_.find(index);
+}
+
+void Applier::read_earlier(raft::Index first, raft::Index last) {
+  next_.entries.clear();
+  read(first, last, prefetch_bytes_, [this](const std::vector<raft::Entry>& found) {
+    for (const raft::Entry& entry : found) {
+      auto decoded = decode(entry);
+      if (!decoded) { return fail(not_understood(decoded.error())); }
+      if (entry.command == raft::Command::hollow && state_.retains(entry.index)) {
+        return fail(unexpectedly_hollow(entry.index));
+      }
+      cache_.put(*decoded);
+      next_.entries.push_back(*std::move(decoded));
     }
-    if ((*decoded)->command == raft::Command::hollow && state_.retains(index)) {
-      fail(unexpectedly_hollow(index));
-      return;
-    }
-    cache_.put(*decoded);
-    next_.entries.emplace(index, *std::move(decoded));
+    std::uint64_t bytes = 0;
+    for (const DecodedEntryPtr& held : next_.entries) { bytes += held->data_bytes; }
+    peaks_.prefetched_bytes = std::max(peaks_.prefetched_bytes, bytes - next_.entries.back()->data_bytes);
     pump();
   });
 }
@@ -217,20 +238,18 @@ void Applier::read_one(raft::Index index) {
 void Applier::begin_front() {
   applying_ = std::move(queue_.front());
   queue_.pop_front();
-  state_.begin(
-      applying_, *next_.hashes,
-      [this](raft::Index index) {
-        const auto place = next_.entries.find(index);
-        WEIR_CHECK(place != next_.entries.end());
-        return place->second;
-      },
-      next_.places, next_.packed ? *next_.packed : no_packed_ids());
+  next_.entries.clear();
+  state_.begin(next_.prefetch->past(), *next_.hashes);
 }
 
 void Applier::go_on_applying() {
   std::optional<Applied> applied = state_.go_on(events_per_turn_);
+  ++next_.steps;
   if (!applied) { return; }
   const DecodedEntryPtr entry = std::exchange(applying_, nullptr);
+  if (applied->outcomes.size() == 1) {
+    peaks_.step_work = std::max<std::uint64_t>(peaks_.step_work, applied->stored / next_.steps);
+  }
   next_.clear();
   if (entry->command == raft::Command::config) {
     config_ = std::move(configs_.front());

@@ -10,7 +10,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "broker/core/consensus/life.hpp"
@@ -18,10 +17,14 @@
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
 #include "broker/core/ports/ports.hpp"
+#include "broker/core/ports/status.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
+#include "broker/core/state/query/id_prefetch.hpp"
 #include "broker/core/tasks/task.hpp"
 
 namespace weir::broker {
+
+class PackedIdSearch;
 
 class Applier : public Task {
  public:
@@ -61,6 +64,7 @@ class Applier : public Task {
   [[nodiscard]] const raft::Entry& config() const { return config_; }
   /// The entries that were applied last, and others that somebody has read since. Readers look here first.
   [[nodiscard]] EntryCache& cache() { return cache_; }
+  [[nodiscard]] const ApplyPeaks& peaks() const { return peaks_; }
 
  private:
   void pump();
@@ -75,16 +79,21 @@ class Applier : public Task {
   bool ends_turn(const DecodedEntry& entry);
   /// True if everything that the first entry in queue_ refers to is at hand. Otherwise the disk is asked, or the entry
   /// waits for other runs or for the next turn.
-  bool look_up(const DecodedEntry& entry);
-  void read_one(raft::Index index);
+  bool look_up(const DecodedEntryPtr& entry);
+  /// The prefetch begins again if ids have moved since it began.
+  void follow_moved_ids();
+  /// Null if it has to be read.
+  [[nodiscard]] DecodedEntryPtr earlier_entry(raft::Index index);
+  void read_earlier(raft::Index first, raft::Index last);
   void ask_runs(std::vector<storage::IdKey> keys);
-  void ask_packs(std::vector<PackedName> names);
+  void ask_packs();
   void begin_front();
   void go_on_applying();
   void fail(const storage::Error& error);
 
   LocalState& state_;
   EntryCache cache_;
+  const std::size_t prefetch_bytes_;  ///< how much of earlier entries, or of rows of packs, is read at a time
   const std::size_t events_per_turn_;
   const Replica& replica_;
   Disk& disk_;
@@ -97,18 +106,22 @@ class Applier : public Task {
   /// What is known of the next entry, until it is applied.
   struct Next {
     std::optional<IdHashes> hashes;
-    std::optional<LookupsSoFar> lookups;  ///< while they are being found
-    /// Earlier entries that it refers to.
-    std::unordered_map<raft::Index, DecodedEntryPtr> entries;
-    RunPlaces places;                 ///< where runs_ have its ids
-    std::optional<PackedIds> packed;  ///< what the packs of shelf_ have of them; empty = they were not asked
+    std::optional<IdPrefetch> prefetch;
+    ShelfPtr shelf;                         ///< as of its beginning
+    std::shared_ptr<PackedIdSearch> packs;  ///< while it has more rows
+    std::vector<DecodedEntryPtr> entries;   ///< of the last read, without gaps
+    std::size_t steps = 0;                  ///< in which the state machine has applied it
 
-    void clear() {
-      hashes.reset();
-      lookups.reset();
+    void drop_prefetch() {
+      prefetch.reset();
+      shelf.reset();
+      packs.reset();
       entries.clear();
-      places.clear();
-      packed.reset();
+    }
+    void clear() {
+      drop_prefetch();
+      hashes.reset();
+      steps = 0;
     }
   };
   Next next_;
@@ -122,6 +135,7 @@ class Applier : public Task {
   bool pumping_ = false;
   bool is_cut_short_ = false;
   bool failed_ = false;
+  ApplyPeaks peaks_;
 };
 
 }  // namespace weir::broker

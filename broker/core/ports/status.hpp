@@ -193,6 +193,12 @@ struct DiskCounters {
   std::uint64_t scrub_passes = 0;
 };
 
+/// The most that apply has needed since the start (docs/design/limits.md#what-apply-holds).
+struct ApplyPeaks {
+  std::uint64_t step_work = 0;  ///< ids and candidates that one step has looked at, or events of a request stored
+  std::uint64_t prefetched_bytes = 0;  ///< of earlier entries that were held at once, without the last of them
+};
+
 /// The ids that a node remembers (docs/design/publishing.md#ids).
 struct IdCounters {
   std::uint64_t in_memory = 0;
@@ -204,6 +210,7 @@ struct IdCounters {
   std::uint64_t forever = 0;       ///< ids that outlive their events
   std::uint64_t forever_bytes = 0;
   std::uint64_t forever_bytes_max = 0;
+  ApplyPeaks apply;
 };
 
 /// A node's packs, and what waits to be packed or erased (docs/design/packs.md).

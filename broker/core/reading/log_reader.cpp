@@ -7,6 +7,7 @@
 #include "broker/core/reading/joined_cursor.hpp"
 #include "broker/core/reading/log_cursor.hpp"
 #include "broker/core/reading/pack_cursor.hpp"
+#include "broker/core/state/query/id_prefetch.hpp"
 #include "broker/core/state/query/loss_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 
@@ -36,11 +37,12 @@ struct LogReader::PageRead {
 
 struct LogReader::IdRead {
   wire::IdClaim id;
-  std::unordered_map<raft::Index, DecodedEntryPtr> at_hand;
-  RunPlaces places;  ///< valid for `runs`
+  std::optional<IdPrefetch> prefetch;
+  // --- as of its beginning
+  raft::Index applied;
   storage::IdRuns runs;
-  std::optional<PackedIds> packed;  ///< valid for `shelf`
   ShelfPtr shelf;
+  DecodedEntryPtr loaded;  ///< the cache may have dropped it already
   IdDone done;
 };
 
@@ -123,53 +125,48 @@ void LogReader::find_id(wire::IdClaim id, IdDone done) {
 }
 
 void LogReader::go_on(std::shared_ptr<IdRead> read) {
-  // This looks again each time, because entries may have been applied while one was being read from disk.
-  if (read->runs != state_.ids().runs()) {
-    read->places.clear();
-    read->runs = state_.ids().runs();
+  // Entries may have been applied while this waited for the disk. A new lease needs nothing from there.
+  const IdSearch search(state_);
+  const EventId id{.source = read->id.source, .id = read->id.id};
+  if (const auto found = search.match_in_memory(hash_of(read->id.topic, id), read->id.topic, id)) {
+    return read->done(IdSearch::describe(*found));
   }
-  if (std::exchange(read->shelf, state_.shelf()) != state_.shelf()) { read->packed.reset(); }
-  auto [keys, entries, packed] = IdSearch(state_).lookups_for(read->id, read->places);
-  if (!packed.empty() && !read->packed) {
-    packs_.ids(std::move(packed), [this, read](std::expected<PackedIds, ReadError> found) {
-      if (!found) {
-        read->done(std::unexpected(found.error()));
-        return;
-      }
-      read->packed = *std::move(found);
+  if (!read->prefetch || read->runs != state_.ids().runs() || read->shelf != state_.shelf() ||
+      search.last_entry_of(read->id) > read->applied) {
+    read->prefetch.emplace(state_, read->id);
+    read->applied = state_.applied_index();
+    read->runs = state_.ids().runs();
+    read->shelf = state_.shelf();
+  }
+  IdPrefetch::Need need = read->prefetch->resume(turns_.looks(), [this, &read](raft::Index index) {
+    return read->loaded != nullptr && read->loaded->index == index ? read->loaded : entries_.cached(index);
+  });
+  if (auto* const packs = std::get_if<IdPrefetch::Packs>(&need)) {
+    packs_.ids(std::move(packs->names), [this, read](std::expected<PackedIds, ReadError> found) {
+      if (!found) { return read->done(std::unexpected(found.error())); }
+      read->prefetch->add_rows(*std::move(found));
       go_on(read);
     });
-    return;
-  }
-  if (!keys.empty()) {
-    ask_runs(std::move(read), std::move(keys));
-    return;
-  }
-  for (const raft::Index index : entries) {
-    if (read->at_hand.contains(index)) { continue; }
-    if (auto cached = entries_.cached(index)) {
-      read->at_hand.emplace(index, std::move(cached));
-      continue;
-    }
-    entries_.load(index, [this, read, index](std::expected<DecodedEntryPtr, ReadError> entry) mutable {
-      if (!entry) {
-        read->done(std::unexpected(entry.error()));
-        return;
-      }
-      if (*entry != nullptr) { read->at_hand.emplace(index, *std::move(entry)); }
-      go_on(std::move(read));
+  } else if (auto* const runs = std::get_if<IdPrefetch::Runs>(&need)) {
+    ask_runs(std::move(read), std::move(runs->keys));
+  } else if (const auto* const entries = std::get_if<IdPrefetch::Entries>(&need)) {
+    entries_.load(entries->first, [this, read](std::expected<DecodedEntryPtr, ReadError> entry) {
+      if (!entry) { return read->done(std::unexpected(entry.error())); }
+      read->loaded = *std::move(entry);
+      go_on(read);
     });
-    return;
+  } else if (std::holds_alternative<IdPrefetch::Turn>(need)) {
+    turns_.later([this, token = scope_.token(), read] {
+      token.is_cancelled() ? read->done(std::unexpected(ReadError::stopping)) : go_on(read);
+    });
+  } else {
+    read->done(search.find(read->id, read->prefetch->past()));
   }
-  read->done(IdSearch(state_).find(
-      read->id, [&read](raft::Index index) { return read->at_hand.at(index); }, read->places,
-      read->packed ? *read->packed : no_packed_ids()));
 }
 
 void LogReader::ask_runs(std::shared_ptr<IdRead> read, std::vector<storage::IdKey> keys) {
-  auto asked = keys;
   disk_.find_ids(state_.ids().runs(), std::move(keys),
-                 [this, token = scope_.token(), read = std::move(read), asked = std::move(asked)](
+                 [this, token = scope_.token(), read = std::move(read)](
                      std::expected<std::vector<storage::KeyedPlace>, storage::Error> found) mutable {
                    if (token.is_cancelled()) {
                      read->done(std::unexpected(ReadError::stopping));
@@ -184,7 +181,7 @@ void LogReader::ask_runs(std::shared_ptr<IdRead> read, std::vector<storage::IdKe
                      read->done(std::unexpected(ReadError::damaged));
                      return;
                    }
-                   add_places(asked, *found, read->places);
+                   read->prefetch->add_places(*found);
                    go_on(std::move(read));
                  });
 }

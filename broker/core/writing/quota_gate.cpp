@@ -48,14 +48,7 @@ constexpr std::size_t kPassingBytesMax = 4096;
 [[nodiscard]] bool may_be_stored(const StateView& state, const wire::PublishView& events) {
   if (events.is_batch() || events.has_producers()) { return true; }
   if (!events.every_event_has_id()) { return false; }
-  const wire::IdClaim first{.topic = std::string(destination(events, 0)),
-                            .source = std::string(events.source(0)),
-                            .id = std::string(events.id(0))};
-  const EventId id{.source = first.source, .id = first.id};
-  const IdSearch search(state);
-  const Lookups lookups = search.lookups_for(first, {});
-  return !lookups.keys.empty() || !lookups.entries.empty() || !lookups.packed.empty() ||
-         search.match_in_memory(hash_of(first.topic, id), first.topic, id);
+  return IdSearch(state).may_know(destination(events, 0), {.source = events.source(0), .id = events.id(0)});
 }
 
 /// Apply recognises a retry before it checks expectations. So one that never holds lets only a retry pass.

@@ -117,7 +117,7 @@ TEST_F(Batches, ThatWereRefusedAreDecidedAnew) {
 TEST_F(Batches, KeysAreNotIdsOfEvents) {
   store({.events = {{.topic = "out", .id = "same"}}, .key = "same"});
   EXPECT_EQ(store({.events = {{.topic = "other", .id = "same"}}}), "0@6");
-  EXPECT_FALSE(IdSearch(log.state).find({.topic = "out", .source = {}, .id = "k"}, nullptr));
+  EXPECT_FALSE(test::find_id(log.state, {}, {.topic = "out", .source = {}, .id = "k"}));
 }
 
 TEST_F(Batches, Fault063AKeyIsKnownAsLongAsOneOfItsEventsIsKept) {

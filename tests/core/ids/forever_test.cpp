@@ -45,8 +45,7 @@ class Forever : public testing::Test {
     log.apply(retain_entry({{"t", log.state.events().next_offset(*topic)}}, log.log.size() + 1));
   }
   [[nodiscard]] std::optional<wire::Claimed> find(const std::string& id) const {
-    return IdSearch(log.state).find({.topic = "t", .source = {}, .id = id},
-                                    [this](raft::Index index) { return decoded(log.log[index.value - 1]); });
+    return test::find_id(log.state, log.log, {.topic = "t", .source = {}, .id = id});
   }
   Applying log;
 };
@@ -73,9 +72,8 @@ TEST_F(Forever, AnIdOutlivesItsEvent) {
 TEST_F(Forever, ARowAnswersWithoutALookUp) {
   log.change(forever());
   store("a");
-  const auto next = decoded(publish_entry(9, {{.events = {{.id = "a"}}}}));
-  EXPECT_THAT(IdSearch(log.state).lookups(*next, id_hashes(*next)).entries, IsEmpty());
-  EXPECT_THAT(IdSearch(log.state).lookups_for({.topic = "t", .source = {}, .id = "a"}, {}).entries, IsEmpty());
+  EXPECT_THAT(log.entries_read_for(publish_entry(9, {{.events = {{.id = "a"}}}})), IsEmpty());
+  EXPECT_TRUE(test::find_id(log.state, {}, {.topic = "t", .source = {}, .id = "a"})) << "a reader needs no log either";
 }
 
 TEST_F(Forever, ClaimsAreRememberedForGoodToo) {

@@ -42,8 +42,7 @@ class IdClaims : public testing::Test {
     return text_of(log.publish({{.events = {{.id = id}}}}, time_ms).outcomes.at(0));
   }
   [[nodiscard]] std::string find(const std::string& id = "a") {
-    const auto earlier = [this](raft::Index index) { return decoded(log.log.at(index.value - 1)); };
-    const auto found = IdSearch(log.state).find({.topic = "t", .source = {}, .id = id}, earlier);
+    const auto found = test::find_id(log.state, log.log, {.topic = "t", .source = {}, .id = id});
     return found ? text_of(*found) : "free";
   }
   int version() { return static_cast<int>(log.state.save()[12]); }

@@ -91,7 +91,7 @@ TEST_F(CopiedIdsTest, AMemberThatStartsFromVersion9GetsTheSameTopics) {
   const std::uint64_t before = log.state.topics().settings_digest();
   raise();
   const DecodedEntryPtr entry = decoded(log.log.back());
-  static_cast<void>(restarted.apply(entry, id_hashes(*entry), [](raft::Index) { return DecodedEntryPtr(); }, {}));
+  static_cast<void>(restarted.apply({.entry = entry}, id_hashes(*entry)));
   EXPECT_NE(log.state.topics().settings_digest(), before);
   EXPECT_EQ(restarted.topics().settings_digest(), log.state.topics().settings_digest());
   EXPECT_TRUE(keeps(restarted, "old"));

@@ -67,9 +67,7 @@ class CheckpointTest : public testing::Test {
   void expect_ids(const LocalState& state, const std::vector<std::string>& ids) {
     EXPECT_EQ(state.last_position().value, ids.size());
     for (std::size_t i = 0; i < ids.size(); ++i) {
-      const auto known = IdSearch(state).find({.topic = "t", .source = {}, .id = ids[i]}, [this](raft::Index index) {
-        return decoded(machine_.log[index.value - 1]);
-      });
+      const auto known = test::find_id(state, machine_.log, {.topic = "t", .source = {}, .id = ids[i]});
       ASSERT_TRUE(known.has_value()) << ids[i];
       EXPECT_EQ(known->original.position.value, i + 1) << ids[i];
     }
@@ -282,7 +280,7 @@ class ForeverCheckpoints : public CheckpointTest {
     EXPECT_EQ(loaded->state.ids().forever().size(), count);
     EXPECT_EQ(loaded->state.ids().forever().digest(), machine_.state.ids().forever().digest());
     for (std::uint64_t i = 0; i < count; ++i) {
-      const auto known = IdSearch(loaded->state).find({.topic = "t", .source = {}, .id = std::to_string(i)}, nullptr);
+      const auto known = test::find_id(loaded->state, {}, {.topic = "t", .source = {}, .id = std::to_string(i)});
       ASSERT_TRUE(known.has_value()) << i;
       EXPECT_EQ(known->original.position.value, i + 1);
     }

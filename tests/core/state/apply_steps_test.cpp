@@ -36,7 +36,7 @@ TEST(ApplySteps, ShowTheStateBeforeTheEntryUntilItIsApplied) {
     EXPECT_EQ(log.state.last_position(), Position{1});
     EXPECT_EQ(log.state.events().next_offset(TopicId{0}), Offset{1});
     EXPECT_EQ(log.state.groups().find("g")->committed(), Position{});
-    EXPECT_THAT(IdSearch(log.state).lookups_for(id, {}).entries, testing::IsEmpty());
+    EXPECT_EQ(test::find_id(log.state, {}, id), std::nullopt);
     EXPECT_EQ(IdSearch(log.state).last_entry_of(id), std::nullopt);
     EXPECT_EQ(IdSearch(log.state).last_entry_of(forever), std::nullopt);
     for (const auto& [name, topic] : log.state.topics().by_name()) {

@@ -167,9 +167,7 @@ TEST(StateMachine, FindsIdsWhereTheyAre) {
   log.publish({{.events = {{.topic = "u"}, {.id = "a"}}}});
   log.claim({{.topic = "t", .source = {}, .id = "c"}});
   const auto find = [&log](const char* id) {
-    const auto found = IdSearch(log.state).find({.topic = "t", .source = {}, .id = id}, [&log](raft::Index index) {
-      return decoded(log.log[index.value - 1]);
-    });
+    const auto found = test::find_id(log.state, log.log, {.topic = "t", .source = {}, .id = id});
     return found ? text_of(*found) : std::string("unknown");
   };
   EXPECT_EQ(find("a"), "published_before 0@2");

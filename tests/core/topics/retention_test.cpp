@@ -20,8 +20,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 
 std::optional<wire::Claimed> find(const Applying& log, const std::string& topic, const std::string& id) {
-  return IdSearch(log.state).find({.topic = topic, .source = {}, .id = id},
-                                  [&log](raft::Index index) { return decoded(log.log[index.value - 1]); });
+  return test::find_id(log.state, log.log, {.topic = topic, .source = {}, .id = id});
 }
 
 class Retention : public testing::Test {

@@ -44,8 +44,7 @@ class Topics : public testing::Test {
     return outcome(log.change(change, time_ms));
   }
   [[nodiscard]] std::optional<wire::Claimed> find(const std::string& id) const {
-    return IdSearch(log.state).find({.topic = "t", .source = {}, .id = id},
-                                    [this](raft::Index index) { return decoded(log.log[index.value - 1]); });
+    return test::find_id(log.state, log.log, {.topic = "t", .source = {}, .id = id});
   }
   Applying log;
 };
@@ -135,8 +134,8 @@ TEST_F(Topics, WhatLiesBeforeTheWindowIsNotLookedUp) {
   for (std::uint64_t i = 0; i < 50; ++i) {
     EXPECT_EQ(store("a", 2'000 + i * 20), std::to_string(i) + "@" + std::to_string(i + 1));
   }
-  const auto next = decoded(publish_entry(log.log.size() + 1, {{.events = {{.id = "a"}}}}, 2'985));
-  EXPECT_EQ(IdSearch(log.state).lookups(*next, id_hashes(*next)).entries, std::vector{raft::Index{51}});
+  const auto next = publish_entry(log.log.size() + 1, {{.events = {{.id = "a"}}}}, 2'985);
+  EXPECT_EQ(log.entries_read_for(next), std::vector{raft::Index{51}});
 }
 
 TEST_F(Topics, LimitsOfTheirOwnTakeTheBrokersPlace) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "tests/sim/checkers/bucket_checker.hpp"
+#include "tests/sim/checkers/budget_checker.hpp"
 #include "tests/sim/checkers/client_checker.hpp"
 #include "tests/sim/checkers/clock_checker.hpp"
 #include "tests/sim/checkers/eviction_checker.hpp"
@@ -36,6 +37,7 @@ class Checkers {
              }),
         messages(verdict),
         indexes(verdict),
+        budgets(verdict),
         clocks(world, verdict),
         clients(world, verdict, model, raft),
         readers(verdict, model),
@@ -68,6 +70,7 @@ class Checkers {
   void ticked(SimNode& node) {
     raft.ticked(node);
     bucket.ticked(node);
+    budgets.ticked(node);
   }
   /// Called after each event on this node. Commits first: answers and reads of the same event are compared with them.
   void after(SimNode& node) {
@@ -78,6 +81,7 @@ class Checkers {
     packs.after(node);
     bucket.after(node);
     indexes.after(node);
+    budgets.after(node);
     if (!node.running()) { return; }
     live.after(node);
     model.schedule().check(node.name(), node.node().state());
@@ -91,6 +95,7 @@ class Checkers {
   RaftChecker raft;
   MessageChecker messages;
   IndexChecker indexes;
+  BudgetChecker budgets;
   ClockChecker clocks;
   ClientChecker clients;
   ReadChecker readers;

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <stdexcept>
 
+#include "broker/core/state/query/id_prefetch.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/writing/commands.hpp"
 #include "values/event_marks.hpp"
@@ -122,25 +123,50 @@ wire::TokenChange new_reader(const std::string& name) {
   return new_token(name, {.verb = wire::Verb::subscribe, .pattern = "**"});
 }
 
+namespace {
+
+/// Returns the entries that it has read. Requires a state without packs.
+std::vector<raft::Index> complete(IdPrefetch& prefetch, const StateView& state, const std::vector<raft::Entry>& log,
+                                  std::size_t budget) {
+  std::vector<raft::Index> read;
+  const EntrySource source = [&](raft::Index index) {
+    read.push_back(index);
+    return decoded(log.at(index.value - 1));
+  };
+  while (true) {
+    const IdPrefetch::Need need = prefetch.resume(budget, source);
+    if (std::holds_alternative<IdPrefetch::Nothing>(need)) { return read; }
+    if (const auto* const runs = std::get_if<IdPrefetch::Runs>(&need)) {
+      prefetch.add_places(storage::find_ids(state.ids().runs(), runs->keys).value());
+    }
+  }
+}
+
+}  // namespace
+
+std::optional<wire::Claimed> find_id(const StateView& state, const std::vector<raft::Entry>& log,
+                                     const wire::IdClaim& id) {
+  IdPrefetch prefetch(state, id);
+  complete(prefetch, state, log, SIZE_MAX);
+  return IdSearch(state).find(id, prefetch.past());
+}
+
+std::vector<raft::Index> Applying::entries_read_for(const raft::Entry& entry) const {
+  const auto subject = decoded(entry);
+  const auto hashes = id_hashes(*subject);
+  IdPrefetch prefetch(state, subject, hashes);
+  return complete(prefetch, state, log, SIZE_MAX);
+}
+
 Applied Applying::apply(raft::Entry entry) {
   entry.index = raft::Index{log.size() + 1};
   log.push_back(entry);
   const auto subject = decoded(entry);
-  RunPlaces places;
   const auto hashes = id_hashes(*subject);
-  const auto keys = IdSearch(state).lookups(*subject, hashes, places).keys;
-  add_places(keys, storage::find_ids(state.ids().runs(), keys).value(), places);
-  const auto allowed = IdSearch(state).lookups(*subject, hashes, places).entries;
-  state.begin(
-      subject, hashes,
-      [&](raft::Index index) {
-        if (std::ranges::find(allowed, index) == allowed.end()) {
-          throw std::runtime_error("entry " + std::to_string(index.value) + " was not among the look-ups");
-        }
-        return decoded(log[index.value - 1]);
-      },
-      places);
   const std::size_t step = looks.value_or(entry.index.value % 2 == 0 ? 1 : SIZE_MAX);
+  IdPrefetch prefetch(state, subject, hashes);
+  complete(prefetch, state, log, step);
+  state.begin(prefetch.past(), hashes);
   std::optional<Applied> applied = state.go_on(step);
   while (!applied) {
     between();

@@ -69,6 +69,10 @@ struct Request {
 /// Creates a token that reads everything.
 [[nodiscard]] wire::TokenChange new_reader(const std::string& name);
 
+/// What a reader learns of an id. `log` has the entries that the state has applied, as far as they are needed.
+[[nodiscard]] std::optional<wire::Claimed> find_id(const StateView& state, const std::vector<raft::Entry>& log,
+                                                   const wire::IdClaim& id);
+
 /// A state machine and the log it was given.
 class Applying {
  public:
@@ -79,6 +83,9 @@ class Applying {
   Applied change(const wire::TopicChange& change, std::uint64_t time_ms = 1'000);
   Applied change(const wire::GroupChange& change, std::uint64_t time_ms = 1'000);
   Applied change(const wire::TokenChange& change, std::uint64_t time_ms = 1'000);
+
+  /// The entries that are read before this one could be applied.
+  [[nodiscard]] std::vector<raft::Index> entries_read_for(const raft::Entry& entry) const;
 
   LocalState state;
   Digest digest{1'024};

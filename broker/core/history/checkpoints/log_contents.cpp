@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <deque>
 #include <functional>
-#include <map>
 #include <optional>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "broker/core/state/apply/digest.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
+#include "broker/core/state/query/id_prefetch.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
@@ -84,9 +84,10 @@ class Replay {
  private:
   using Done = std::expected<void, storage::Error>;
   [[nodiscard]] Done apply(const raft::Entry& entry);
-  [[nodiscard]] std::expected<RunPlaces, storage::Error> ask_runs(const DecodedEntry& entry,
-                                                                  const IdHashes& hashes) const;
-  [[nodiscard]] std::expected<DecodedEntryPtr, storage::Error> look_up(raft::Index index);
+  [[nodiscard]] Done complete(IdPrefetch& prefetch);
+  [[nodiscard]] Done ask_packs(std::vector<PackedName> names, IdPrefetch& prefetch) const;
+  /// Puts the entry into the cache.
+  [[nodiscard]] Done load(raft::Index index);
   [[nodiscard]] Done take_config(const raft::Bytes& data);
 
   storage::LogStore& store_;
@@ -142,20 +143,9 @@ std::expected<void, storage::Error> Replay::apply(const raft::Entry& entry) {
   if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
   if (entry.command == raft::Command::hollow) { return std::unexpected(unexpectedly_hollow(entry.index)); }
   const IdHashes hashes = id_hashes(**decoded);
-  auto places = ask_runs(**decoded, hashes);
-  if (!places) { return std::unexpected(std::move(places.error())); }
-  std::map<raft::Index, DecodedEntryPtr> at_hand;
-  const Lookups lookups = IdSearch(state_).lookups(**decoded, hashes, *places);
-  if (packs_.looks_up) { packs_.looks_up(state_, lookups.packed); }
-  const auto packed = find_packed_ids(*state_.shelf(), lookups.packed);
-  if (!packed) { return std::unexpected(packed.error().error); }
-  for (const raft::Index index : lookups.entries) {
-    auto earlier = look_up(index);
-    if (!earlier) { return std::unexpected(std::move(earlier.error())); }
-    at_hand.emplace(index, *std::move(earlier));
-  }
-  const Applied applied =
-      state_.apply(*decoded, hashes, [&at_hand](raft::Index index) { return at_hand.at(index); }, *places, *packed);
+  IdPrefetch prefetch(state_, *decoded, hashes);
+  if (auto completed = complete(prefetch); !completed) { return completed; }
+  const Applied applied = state_.apply(prefetch.past(), hashes);
   digest_.applied(**decoded, applied, state_);
   cache_.put(*decoded);
   term_ = entry.term;
@@ -167,17 +157,35 @@ std::expected<void, storage::Error> Replay::apply(const raft::Entry& entry) {
   return entry.command == raft::Command::config ? take_config(entry.data) : Done{};
 }
 
-std::expected<RunPlaces, storage::Error> Replay::ask_runs(const DecodedEntry& entry, const IdHashes& hashes) const {
-  RunPlaces places;
-  const auto keys = IdSearch(state_).lookups(entry, hashes, places).keys;
-  const auto found = storage::find_ids(state_.ids().runs(), keys);
-  if (!found) { return std::unexpected(found.error()); }
-  add_places(keys, *found, places);
-  return places;
+std::expected<void, storage::Error> Replay::complete(IdPrefetch& prefetch) {
+  const EntrySource cached = [this](raft::Index index) { return cache_.find(index); };
+  while (true) {
+    IdPrefetch::Need need = prefetch.resume(SIZE_MAX, cached);
+    if (auto* const packs = std::get_if<IdPrefetch::Packs>(&need)) {
+      if (auto asked = ask_packs(std::move(packs->names), prefetch); !asked) { return asked; }
+    } else if (const auto* const runs = std::get_if<IdPrefetch::Runs>(&need)) {
+      const auto found = storage::find_ids(state_.ids().runs(), runs->keys);
+      if (!found) { return std::unexpected(found.error()); }
+      prefetch.add_places(*found);
+    } else if (const auto* const entries = std::get_if<IdPrefetch::Entries>(&need)) {
+      if (auto loaded = load(entries->first); !loaded) { return loaded; }
+    } else {
+      return {};
+    }
+  }
 }
 
-std::expected<DecodedEntryPtr, storage::Error> Replay::look_up(raft::Index index) {
-  if (auto cached = cache_.find(index)) { return cached; }
+std::expected<void, storage::Error> Replay::ask_packs(std::vector<PackedName> names, IdPrefetch& prefetch) const {
+  if (packs_.looks_up) { packs_.looks_up(state_, names); }
+  for (PackedIdSearch search(*state_.shelf(), std::move(names)); !search.is_done();) {
+    auto rows = search.next(kReadBytes);
+    if (!rows) { return std::unexpected(rows.error().error); }
+    prefetch.add_rows(*std::move(rows));
+  }
+  return {};
+}
+
+std::expected<void, storage::Error> Replay::load(raft::Index index) {
   const auto read = store_.read(index, index, 1);
   if (!read || read->empty()) { return std::unexpected(read ? missing_entry(index) : read.error()); }
   auto decoded = decode(read->front());
@@ -186,7 +194,7 @@ std::expected<DecodedEntryPtr, storage::Error> Replay::look_up(raft::Index index
     return std::unexpected(unexpectedly_hollow(index));
   }
   cache_.put(*decoded);
-  return *std::move(decoded);
+  return {};
 }
 
 LogContents Replay::contents() const {

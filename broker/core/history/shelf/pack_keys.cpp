@@ -1,8 +1,8 @@
 #include "broker/core/history/shelf/pack_keys.hpp"
 
 #include <algorithm>
-#include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
@@ -73,33 +73,8 @@ template <class Row, class Take>
   return packed;
 }
 
-/// By storage::packs::sort_key, so that neighbours share the read of a block.
-using SortedNames = std::multimap<std::string, const PackedName*>;
-
-[[nodiscard]] PackResult<void> find_in_pack(const BuiltPack& pack, const SortedNames& names, PackedIds& found) {
-  using storage::packs::Id;
-  const auto ids = open_ids(pack);
-  if (!ids) { return std::unexpected(ids.error()); }
-  std::size_t at_hand = SIZE_MAX;
-  storage::packs::Rows<Id> block;
-  const auto key_of_row = [](const Id& id) { return sort_key(id); };
-  for (const auto& [key, name] : names) {
-    for (std::size_t number = ids->block_from(key); number < ids->block_count(); ++number) {
-      if (std::exchange(at_hand, number) != number) {
-        auto read = ids->block(number);
-        if (!read) { return failed_in(pack.file, std::move(read.error())); }
-        block = *std::move(read);
-      }
-      const auto equal = std::ranges::equal_range(block.rows, key, {}, key_of_row);
-      for (const Id& id : equal) {
-        const bool is_of_topic = values::whole_topic(id.topic) == values::whole_topic(name->topic);
-        if (is_of_topic && id.source == name->source) { found[name->hash].push_back(own_copy(id, *name)); }
-      }
-      if (equal.end() != block.rows.end()) { break; }
-    }
-  }
-  return {};
-}
+/// So many pairs of a pack and an id are searched in one round. They take 4 MiB.
+constexpr std::size_t kPackedPairsMax = std::size_t{1} << 18U;
 
 }  // namespace
 
@@ -144,30 +119,76 @@ PackResult<std::vector<std::size_t>> packs_with_topic(const Shelf& shelf, std::s
   return packs_with_key(shelf, key_of_topic(topic));
 }
 
-PackResult<PackedIds> find_packed_ids(const Shelf& shelf, std::span<const PackedName> names) {
-  std::map<std::size_t, SortedNames> by_pack;
-  for (const PackedName& name : names) {
-    const auto packs = packs_with_key(shelf, key_of(name.hash));
-    if (!packs) { return std::unexpected(packs.error()); }
-    for (const std::size_t pack : *packs) {
-      by_pack[pack].emplace(sort_key(storage::packs::Id{.topic = name.topic, .source = name.source, .id = name.id}),
-                            &name);
+struct PackedIdSearch::Part {
+  PackedIds rows = {};
+  std::size_t bytes_left = 0;
+
+  void add(const storage::packs::Id& id, const PackedName& name) {
+    rows[name.hash].push_back(own_copy(id, name));
+    bytes_left -= std::min(bytes_left, sizeof(PackedId) + storage::packs::text_bytes(id));
+  }
+};
+
+PackResult<PackedIds> PackedIdSearch::next(std::size_t bytes_max) {
+  Part part{.bytes_left = std::max<std::size_t>(bytes_max, 1)};
+  while (!is_done() && part.bytes_left > 0) {
+    if (auto done = next_ == wanted_.size() ? locate() : search_pack(part); !done) {
+      return std::unexpected(std::move(done.error()));
     }
   }
-  PackedIds found;
-  for (const auto& [pack, wanted] : by_pack) {
-    if (auto looked = find_in_pack(shelf.packs[pack], wanted, found); !looked) {
-      return std::unexpected(std::move(looked.error()));
-    }
-  }
-  return found;
+  return std::move(part.rows);
 }
 
-void look_up_packed_ids(Disk& disk, ShelfPtr shelf, std::vector<PackedName> names,
-                        std::move_only_function<void(PackResult<PackedIds>)> done) {
-  in_lane(
-      disk, Lane::lookups,
-      [shelf = std::move(shelf), names = std::move(names)] { return find_packed_ids(*shelf, names); }, std::move(done));
+PackResult<void> PackedIdSearch::locate() {
+  if (located_ == 0) {
+    std::ranges::sort(names_, {}, [](const PackedName& name) {
+      return std::tuple(values::whole_topic(name.topic), std::string_view(name.source), std::string_view(name.id));
+    });
+  }
+  wanted_.clear();
+  next_ = 0;
+  for (; located_ < names_.size() && wanted_.size() < kPackedPairsMax; ++located_) {
+    const auto packs = packs_with_key(shelf_, key_of(names_[located_].hash));
+    if (!packs) { return std::unexpected(packs.error()); }
+    for (const std::size_t pack : *packs) { wanted_.emplace_back(pack, located_); }
+  }
+  std::ranges::sort(wanted_);
+  return {};
+}
+
+PackResult<void> PackedIdSearch::search_pack(Part& part) {
+  using storage::packs::Id;
+  const std::size_t pack_number = wanted_[next_].first;
+  const BuiltPack& pack = shelf_.packs[pack_number];
+  const auto ids = open_ids(pack);
+  if (!ids) { return std::unexpected(ids.error()); }
+  std::size_t at_hand = SIZE_MAX;
+  storage::packs::Rows<Id> block;
+  const auto key_of_row = [](const Id& id) { return sort_key(id); };
+  for (; next_ < wanted_.size() && wanted_[next_].first == pack_number; ++next_, next_block_.reset()) {
+    const PackedName& name = names_[wanted_[next_].second];
+    const std::string key = sort_key(Id{.topic = name.topic, .source = name.source, .id = name.id});
+    for (std::size_t number = next_block_.value_or(ids->block_from(key)); number < ids->block_count(); ++number) {
+      next_block_ = number;
+      if (part.bytes_left == 0) { return {}; }
+      if (std::exchange(at_hand, number) != number) {
+        auto read = ids->block(number);
+        if (!read) { return failed_in(pack.file, std::move(read.error())); }
+        block = *std::move(read);
+      }
+      const auto equal = std::ranges::equal_range(block.rows, key, {}, key_of_row);
+      for (const Id& id : equal) {
+        const bool is_of_topic = values::whole_topic(id.topic) == values::whole_topic(name.topic);
+        if (is_of_topic && id.source == name.source) { part.add(id, name); }
+      }
+      if (equal.end() != block.rows.end()) { break; }
+    }
+  }
+  return {};
+}
+
+PackResult<PackedIds> find_packed_ids(const Shelf& shelf, std::span<const PackedName> names) {
+  return PackedIdSearch(shelf, {names.begin(), names.end()}).next(SIZE_MAX);
 }
 
 std::array<char, sizeof(wire::Hash128)> digest_bytes(wire::Hash128 digest) {

@@ -5,8 +5,10 @@
 
 #include <array>
 #include <cstddef>
+#include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "broker/core/history/shelf/pack_work.hpp"
@@ -33,12 +35,34 @@ struct KnownKeys {
 /// The numbers in Shelf::packs of the packs that may hold events of this topic, ascending.
 [[nodiscard]] PackResult<std::vector<std::size_t>> packs_with_topic(const Shelf& shelf, std::string_view topic);
 
-/// All rows that packs have of these ids.
-[[nodiscard]] PackResult<PackedIds> find_packed_ids(const Shelf& shelf, std::span<const PackedName> names);
+/// Finds the rows that packs have of some ids, in parts: any number of packs may have an id, and the row of a batch key
+/// is as large as its batch. Those of one id come in log order.
+class PackedIdSearch {
+ public:
+  /// `shelf` outlives it.
+  PackedIdSearch(const Shelf& shelf, std::vector<PackedName> names) : shelf_(shelf), names_(std::move(names)) {}
 
-/// The same in the lane of look-ups. `done` runs on the core strand.
-void look_up_packed_ids(Disk& disk, ShelfPtr shelf, std::vector<PackedName> names,
-                        std::move_only_function<void(PackResult<PackedIds>)> done);
+  [[nodiscard]] bool is_done() const { return located_ == names_.size() && next_ == wanted_.size(); }
+  /// Stops after the block in which the rows have reached `bytes_max`. The result may be empty before the end.
+  [[nodiscard]] PackResult<PackedIds> next(std::size_t bytes_max);
+
+ private:
+  struct Part;
+  /// Fills wanted_ for the next names.
+  [[nodiscard]] PackResult<void> locate();
+  /// Goes through wanted_ as long as it names the same pack, and the part has room.
+  [[nodiscard]] PackResult<void> search_pack(Part& part);
+
+  const Shelf& shelf_;
+  std::vector<PackedName> names_;  ///< sorted as in a pack, so that neighbours share the read of a block
+  std::size_t located_ = 0;
+  std::vector<std::pair<std::size_t, std::size_t>> wanted_;  ///< the numbers of a pack and of a name, ascending
+  std::size_t next_ = 0;                                     ///< in wanted_
+  std::optional<std::size_t> next_block_;                    ///< if the rows of that one have begun
+};
+
+/// All at once.
+[[nodiscard]] PackResult<PackedIds> find_packed_ids(const Shelf& shelf, std::span<const PackedName> names);
 
 /// As storage::packs::Id::content_digest holds it.
 [[nodiscard]] std::array<char, sizeof(wire::Hash128)> digest_bytes(wire::Hash128 digest);

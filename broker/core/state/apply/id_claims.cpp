@@ -81,7 +81,7 @@ wire::Outcome StateMachine::cancel(const wire::IdClaim& asked, const Schedule::R
 /// Only the owner can change a claim. Everybody else is told of it, or of the event that has the id.
 wire::Outcome StateMachine::claim_again(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place,
                                         const Past& past, const IdMatch& found) {
-  wire::Claimed claimed = IdSearch(*this).describe(found);
+  wire::Claimed claimed = IdSearch::describe(found);
   if (claimed.state != wire::ClaimState::claimed_before || asked.owner.empty()) { return claimed; }
   if (found.row && found.row->content == digest_of_owner(asked.owner)) { claimed.owner = asked.owner; }
   if (claimed.owner != asked.owner) { return claimed; }

@@ -42,19 +42,12 @@ constexpr int kTrimsAtOnce = 8;
 
 /// The entry that is being applied. Its parts refer to each other, so it stays where it is.
 struct StateMachine::Applying {
-  Applying(TransactionRules rules, DecodedEntryPtr subject, EntrySource before, const RunPlaces& places,
-           const PackedIds& packed)
-      : transactions(std::move(rules)),
-        entry(std::move(subject)),
-        earlier(std::move(before)),
-        with_this([this](raft::Index index) { return index == entry->index ? entry : earlier(index); }),
-        past{.entries = with_this, .places = places, .packed = packed} {}
+  Applying(TransactionRules rules, const Past& prefetched)
+      : transactions(std::move(rules)), entry(prefetched.entry), past(prefetched) {}
 
   TransactionRules transactions;
   DecodedEntryPtr entry;
-  EntrySource earlier;
-  EntrySource with_this;  ///< ids of this very entry are found like those of earlier ones
-  Past past;
+  const Past& past;
   std::optional<PublishPass> events;  ///< only of an entry with events
   std::optional<Applied> done;        ///< of another entry, while follow_up() is not finished
   ReasonErasure reasons;
@@ -65,12 +58,12 @@ StateMachine::~StateMachine() = default;
 StateMachine::StateMachine(StateMachine&&) noexcept = default;
 StateMachine& StateMachine::operator=(StateMachine&&) noexcept = default;
 
-void StateMachine::begin(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
-                         const RunPlaces& places, const PackedIds& packed) {
+void StateMachine::begin(const Past& past, const IdHashes& hashes) {
+  const DecodedEntryPtr& entry = past.entry;
   WEIR_CHECK(!is_applying() && entry->index == applied_index_.next());
   WEIR_CHECK(entry->command != raft::Command::hollow, entry->index);
   is_applying_ = true;
-  applying_ = std::make_unique<Applying>(TransactionRules(*this, tables_), entry, std::move(earlier), places, packed);
+  applying_ = std::make_unique<Applying>(TransactionRules(*this, tables_), past);
   if (entry->publish() != nullptr) { applying_->events.emplace(scope(), delta_, entry, hashes, applying_->past); }
 }
 
@@ -118,9 +111,8 @@ bool StateMachine::follow_up(std::size_t looks) {
          applying_->transactions.go_on(looks) && applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
-Applied StateMachine::apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier,
-                            const RunPlaces& places, const PackedIds& packed) {
-  begin(entry, hashes, std::move(earlier), places, packed);
+Applied StateMachine::apply(const Past& past, const IdHashes& hashes) {
+  begin(past, hashes);
   return *go_on(SIZE_MAX);
 }
 

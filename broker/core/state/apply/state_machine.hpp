@@ -30,16 +30,14 @@ class StateMachine : public StateView {
   StateMachine(StateMachine&&) noexcept;
   StateMachine& operator=(StateMachine&&) noexcept;
 
-  /// Begins to apply an entry. Requires entries in log order, each once, and what IdSearch::lookups named: `earlier`
-  /// `places` and `packed`, which are used until the entry is applied, as are the hashes.
-  void begin(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier, const RunPlaces& places,
-             const PackedIds& packed = no_packed_ids());
+  /// Begins to apply the entry of `past`, which an IdPrefetch has completed. Requires entries in log order, each once.
+  /// Both arguments are used until the entry is applied.
+  void begin(const Past& past, const IdHashes& hashes);
   /// Looks at about `looks` events. Empty: the entry is not applied yet. Its events are not visible (PublishPass), but
   /// an entry without events has made its changes, such as a removal, and only its follow-up is left.
   std::optional<Applied> go_on(std::size_t looks);
   /// Does it all at once.
-  Applied apply(const DecodedEntryPtr& entry, const IdHashes& hashes, EntrySource earlier, const RunPlaces& places,
-                const PackedIds& packed = no_packed_ids());
+  Applied apply(const Past& past, const IdHashes& hashes);
 
   /// Frees some of the memory of packed entries. Each applied entry does so too. Not while one is being applied.
   void free_packed();

@@ -1,20 +1,19 @@
 // Finds out whether an id was stored or claimed before, and where. Apply never reads the disk, so a search has two
-// steps: lookups() says what has to be fetched, and the caller passes that to the search itself.
+// steps: IdPrefetch collects the Past, and the search itself decides by that.
 // Runs on the core strand, within one call. Only reads the state machine.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/core/state/entries/decoded_entry.hpp"
+#include "broker/core/state/query/past.hpp"
 #include "broker/core/state/tables/ids/dedup_index.hpp"
 #include "broker/core/state/tables/ids/forever_ids.hpp"
 #include "broker/core/state/tables/ids/leased_ids.hpp"
@@ -26,6 +25,7 @@
 namespace weir::broker {
 
 class StateView;
+class StoredEntry;
 
 /// By ordinal the hash of each event's id; 0 for an event without one. Empty for entries without events.
 class IdHashes {
@@ -44,57 +44,21 @@ class IdHashes {
   mutable std::vector<std::uint32_t> candidates_;
   mutable std::optional<std::uint64_t> additions_;  ///< of the index, when candidates_ was filled
 };
-/// Computed once for each entry, as both lookups() and apply need them.
+/// Computed once for each entry, as both IdPrefetch and apply need them.
 [[nodiscard]] IdHashes id_hashes(const DecodedEntry& entry);
 
-/// What the runs on disk answered, by key. A key that they do not have has an empty list. Valid only as long as the
-/// same runs are in use.
+/// What the runs on disk have, by key. Valid only as long as the same runs are in use.
 using RunPlaces = std::map<storage::IdKey, std::vector<storage::IdPlace>>;
-/// Adds the answer to `keys`.
-void add_places(const std::vector<storage::IdKey>& keys, const std::vector<storage::KeyedPlace>& found,
-                RunPlaces& places);
 
-/// What has to be fetched before an id can be searched for.
-struct Lookups {
-  std::vector<storage::IdKey> keys;     ///< keys that runs may have and that were not looked up yet; ascending
-  std::vector<raft::Index> entries;     ///< entries that may hold the id, as far as that is known; ascending
-  std::vector<PackedName> packed = {};  ///< ids that packs of the shelf may hold; ascending
-};
-
-/// The same for an entry with many ids, while they are being looked at.
-struct LookupsSoFar {
-  Lookups found;
-  std::size_t next = 0;  ///< how many of the ids that may be known have been looked at
-};
-
-/// Returns an earlier entry that lookups() named. Never null.
-using EntrySource = std::function<DecodedEntryPtr(raft::Index)>;
-/// What was fetched.
-struct Past {
-  const EntrySource& entries;
-  const RunPlaces& places;
-  const PackedIds& packed = no_packed_ids();
-
-  [[nodiscard]] std::span<const PackedId> packed_rows(storage::IdHash hash) const;
-};
-
-/// An id or a batch that was seen before. It is known by its place in the log, or by a row if it is packed or
-/// outlives its event.
+/// An id that was seen before. It is known by its place in the log, or by a row if it is packed or outlives its event.
 struct IdMatch {
-  storage::IdPlace place;  ///< for a batch, the ordinal is the number of its request
-  DecodedEntryPtr entry;   ///< null if it is packed, or there is a row or a lease, or it is scheduled
+  std::optional<IdCandidate> logged = std::nullopt;
   std::optional<ForeverRow> row = std::nullopt;
   const IdLease* lease = nullptr;            ///< valid until the state changes
   const PackedId* packed = nullptr;          ///< points into what was fetched; a packed event has `row` too
   const Schedule::Row* scheduled = nullptr;  ///< valid until the state changes
   /// False = the id was claimed, a claim was released, or the event is delayed.
   [[nodiscard]] bool is_event() const;
-  [[nodiscard]] bool is_release() const;
-};
-
-struct BatchMatch {
-  IdMatch place;
-  BatchResults results;  ///< without places, if it is of the entry that is being applied
 };
 
 /// Why an event with this id is refused: who has claimed it, and until when. `now_ms` is no later than that.
@@ -111,20 +75,13 @@ struct BatchMatch {
 
 class IdSearch {
  public:
-  explicit IdSearch(const StateView& state) : state_(state) {}
-
-  // --- what has to be fetched. `places` has what runs were asked already. Once no key is named, the entries are
-  // complete.
-  [[nodiscard]] Lookups lookups(const DecodedEntry& entry, const IdHashes& hashes, const RunPlaces& places = {}) const;
-  /// The same in steps of `looks` ids. True: that was the last step.
-  bool go_on(const DecodedEntry& entry, const IdHashes& hashes, const RunPlaces& places, std::size_t looks,
-             LookupsSoFar& so_far) const;
-  [[nodiscard]] Lookups lookups_for(const wire::IdClaim& id, const RunPlaces& places) const;
+  /// It decides as of log time `as_of_ms`, or as of the state's if that is later.
+  explicit IdSearch(const StateView& state, std::uint64_t as_of_ms = 0) : state_(state), as_of_ms_(as_of_ms) {}
 
   // --- for readers
-  [[nodiscard]] std::optional<wire::Claimed> find(const wire::IdClaim& id, const EntrySource& earlier,
-                                                  const RunPlaces& places = {},
-                                                  const PackedIds& packed = no_packed_ids()) const;
+  [[nodiscard]] std::optional<wire::Claimed> find(const wire::IdClaim& id, const Past& past) const;
+  /// False: the id is certainly new. Reads nothing.
+  [[nodiscard]] bool may_know(std::string_view topic, const EventId& id) const;
   /// The latest entry that may have stored or claimed this id, as far as memory knows.
   [[nodiscard]] std::optional<raft::Index> last_entry_of(const wire::IdClaim& id) const;
 
@@ -138,44 +95,53 @@ class IdSearch {
   [[nodiscard]] bool has_ids_in_memory() const;
   /// How often this id was claimed for good and then released, as far as the log still says so (id_claims.cpp).
   [[nodiscard]] std::size_t releases(storage::IdHash hash, const wire::IdClaim& claim, const Past& past) const;
-  /// The batch that this one repeats, or whose key it reuses (id_search_batches.cpp).
-  [[nodiscard]] std::optional<BatchMatch> match_batch(std::string_view key, const BatchScope& scope,
-                                                      const Past& past) const;
-  [[nodiscard]] wire::Claimed describe(const IdMatch& match) const;
-  /// Offset, position and time of the event that has this id.
-  [[nodiscard]] wire::EventResult original(const IdMatch& match) const;
+  /// The batch that this request of the entry repeats, or whose key it reuses (id_search_batches.cpp).
+  [[nodiscard]] std::optional<BatchMatch> match_batch(std::uint32_t request, const Past& past) const;
+  [[nodiscard]] static wire::Claimed describe(const IdMatch& match);
+  /// Offset, position and time of the event that has this id, unless it is of the entry that is being applied.
+  [[nodiscard]] static wire::EventResult original(const IdMatch& match);
 
- private:
+  // --- for IdPrefetch: where an id may be
   [[nodiscard]] std::optional<ForeverRow> forever_row(storage::IdHash hash, std::string_view topic,
                                                       const EventId& id) const;
-  [[nodiscard]] static wire::Claimed describe_claim(const IdMatch& match);
-  /// The places in memory and in runs, in log order. Leaves out those of an entry that is not applied yet.
-  [[nodiscard]] std::vector<storage::IdPlace> places_of(storage::IdHash hash, const RunPlaces& places) const;
-  /// Adds what has to be fetched for this hash. `topic` and `now_ms` say how far back that goes.
-  void look_up(storage::IdHash hash, std::string_view topic, const EventId& id, std::uint64_t now_ms,
-               const RunPlaces& places, Lookups& lookups) const;
-  /// For the records of batches that the entry stages.
-  void look_up_staged(const wire::PublishView& events, std::uint64_t now_ms, const RunPlaces& places,
-                      Lookups& lookups) const;
-  /// Like look_up(), but needs nothing if there is a row.
-  void look_up_id(storage::IdHash hash, std::string_view topic, const EventId& id, std::uint64_t now_ms,
-                  const RunPlaces& places, Lookups& lookups) const;
+  [[nodiscard]] bool may_be_packed(storage::IdHash hash) const;
+  /// The places in memory and in runs, as far back as the topic remembers ids. Leaves out those of an entry that is
+  /// not applied yet.
+  [[nodiscard]] std::vector<storage::IdPlace> places_in_log(storage::IdHash hash, std::string_view topic,
+                                                            const RunPlaces& places) const;
 
-  // --- how long an id counts
-  /// The first entry that can have a remembered id of this topic in the log, by log time `now_ms`. is_kept() decides
-  /// about the ids from there on.
-  [[nodiscard]] raft::Index first_remembered(std::string_view topic, std::uint64_t now_ms) const;
-  /// Whether neither retention nor the topic's window for ids has passed it.
-  [[nodiscard]] bool is_kept(const IdMatch& match) const;
+  // --- for IdPrefetch: whether neither retention nor the topic's window for ids has passed it
+  [[nodiscard]] bool is_kept(const IdCandidate& candidate, std::string_view topic) const;
   /// Requires the id of an event, a claim or a release.
   [[nodiscard]] bool is_kept(const PackedId& packed) const;
+  /// Empty if its key no longer holds.
+  [[nodiscard]] std::optional<StoredBatch> kept_batch(const PackedId& packed) const;
+  /// The same for a request of a BATCH entry. Also empty if that has another key.
+  [[nodiscard]] std::optional<StoredBatch> kept_batch(const DecodedEntry& entry, const StoredEntry& stored,
+                                                      std::uint32_t number, std::string_view key) const;
+
+ private:
+  [[nodiscard]] static wire::Claimed describe_claim(const IdMatch& match);
+  /// Leaves out those of an entry that is not applied yet.
+  [[nodiscard]] std::vector<storage::IdPlace> places_in_memory(storage::IdHash hash) const;
+  /// Those that earlier requests of the entry that is being applied have added.
+  [[nodiscard]] std::vector<storage::IdPlace> places_in_entry(storage::IdHash hash, const Past& past) const;
+  /// What these have of the id.
+  [[nodiscard]] std::vector<IdCandidate> candidates_in_entry(storage::IdHash hash, std::string_view topic,
+                                                             const EventId& id, const Past& past) const;
+
+  // --- how long an id counts
+  [[nodiscard]] std::uint64_t now_ms() const;
+  [[nodiscard]] std::vector<TimeLeap> leaps() const;
+  /// The first entry that can have a remembered id of this topic in the log. is_kept() decides about the ids from there
+  /// on.
+  [[nodiscard]] raft::Index first_remembered(std::string_view topic) const;
+  [[nodiscard]] bool is_kept(const BatchResults& batch, raft::Index index, std::uint64_t time_ms) const;
   [[nodiscard]] bool is_claim_kept(std::string_view topic, raft::Index index, std::uint64_t time_ms) const;
-  [[nodiscard]] bool is_above_floor(const IdMatch& match, TopicId topic) const;
   [[nodiscard]] bool is_in_window(std::uint64_t time_ms, TopicId topic) const;
-  /// The batches with this key that still hold, in log order.
-  [[nodiscard]] std::vector<BatchMatch> batches_with(std::string_view key, const Past& past) const;
 
   const StateView& state_;
+  std::uint64_t as_of_ms_;
 };
 
 }  // namespace weir::broker

@@ -14,12 +14,6 @@ std::string claimed_text(const wire::Claimed& claimed, std::uint64_t now_ms) {
   return text;
 }
 
-bool IdMatch::is_release() const {
-  if (packed != nullptr) { return packed->kind == storage::packs::IdKind::release; }
-  const auto* dedup = entry == nullptr ? nullptr : entry->dedup();
-  return dedup != nullptr && dedup->claims[place.ordinal].action == wire::ClaimAction::release;
-}
-
 wire::Claimed IdSearch::describe_claim(const IdMatch& match) {
   wire::Claimed claimed{.state = wire::ClaimState::claimed_before, .original = {}};
   claimed.original.storing = wire::Storing::duplicate;
@@ -33,31 +27,28 @@ wire::Claimed IdSearch::describe_claim(const IdMatch& match) {
   } else if (match.row) {
     claimed.original.time_ms = match.row->time_ms;
   } else {
-    claimed.original.time_ms = match.entry->time_ms();
-    claimed.owner = match.entry->dedup()->claims[match.place.ordinal].owner;
+    claimed.original.time_ms = match.logged->original.time_ms;
+    claimed.owner = match.logged->text;
   }
   return claimed;
 }
 
 /// Counts only what is retained: some nodes no longer have what is older.
 std::size_t IdSearch::releases(storage::IdHash hash, const wire::IdClaim& claim, const Past& past) const {
-  const raft::Index first = std::max(first_remembered(claim.topic, state_.time_ms()), state_.ids().claims_before());
+  const raft::Index first = std::max(first_remembered(claim.topic), state_.ids().claims_before());
   const bool has_packs = state_.level() >= wire::Level::packs;
   const auto is_packed_release = [&](const PackedId& packed) {
-    return packed.kind == storage::packs::IdKind::release &&
-           packed.is(claim.topic, {.source = claim.source, .id = claim.id}) && is_kept(packed);
+    return packed.kind == storage::packs::IdKind::release && is_kept(packed);
   };
-  const auto is_release = [&](const storage::IdPlace& place) {
-    if (place.log_index < first) { return false; }
-    const auto entry = past.entries(place.log_index);
-    const auto* dedup = entry->dedup();
-    if (dedup == nullptr) { return false; }
-    const wire::IdClaim& other = dedup->claims[place.ordinal];
-    return other.action == wire::ClaimAction::release && other.id == claim.id && other.source == claim.source &&
-           other.topic == claim.topic && (!has_packs || is_claim_kept(claim.topic, place.log_index, entry->time_ms()));
+  const auto is_release = [&](const IdCandidate& candidate) {
+    return candidate.kind == storage::packs::IdKind::release && candidate.place.log_index >= first &&
+           (!has_packs || is_kept(candidate, claim.topic));
   };
-  return static_cast<std::size_t>(std::ranges::count_if(past.packed_rows(hash), is_packed_release) +
-                                  std::ranges::count_if(places_of(hash, past.places), is_release));
+  const EventId id{.source = claim.source, .id = claim.id};
+  const IdHistory* const history = past.find(hash, claim.topic, id);
+  return static_cast<std::size_t>(std::ranges::count_if(packed_of(history), is_packed_release) +
+                                  std::ranges::count_if(logged_of(history), is_release) +
+                                  std::ranges::count_if(candidates_in_entry(hash, claim.topic, id, past), is_release));
 }
 
 }  // namespace weir::broker

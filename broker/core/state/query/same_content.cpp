@@ -6,16 +6,19 @@ wire::Hash128 remembered_content(const wire::EventView& event, wire::Level level
   return level >= wire::Level::normal_content ? wire::normal_content_digest(event) : wire::content_digest(event);
 }
 
+bool has_same_bytes(const wire::EventView& one, const wire::EventView& other) {
+  return one.body == other.body && one.key == other.key && one.content_type == other.content_type;
+}
+
 bool is_same_content(const wire::EventView& stored, const wire::EventView& event, wire::Level level) {
-  if (event.may_differ) { return true; }
   // Nearly every repeat has the very same bytes, and comparing them costs less than two digests.
-  if (stored.body == event.body && stored.key == event.key && stored.content_type == event.content_type) {
-    return true;
-  }
-  if (level >= wire::Level::packs) { return is_same_content(remembered_content(stored, level), event, level); }
-  return wire::content_digest(stored) == wire::content_digest(event) ||
-         (level >= wire::Level::normal_content &&
-          wire::normal_content_digest(stored) == wire::normal_content_digest(event));
+  return event.may_differ || has_same_bytes(stored, event) || is_same_content(ContentDigests::of(stored), event, level);
+}
+
+bool is_same_content(const ContentDigests& stored, const wire::EventView& event, wire::Level level) {
+  if (level >= wire::Level::packs) { return is_same_content(stored.normal, event, level); }
+  return event.may_differ || stored.exact == wire::content_digest(event) ||
+         (level >= wire::Level::normal_content && stored.normal == wire::normal_content_digest(event));
 }
 
 bool is_same_content(const wire::Hash128& remembered, const wire::EventView& event, wire::Level level) {

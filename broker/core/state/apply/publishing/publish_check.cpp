@@ -64,6 +64,7 @@ PublishCheck::PublishCheck(const StateView& state, const EntryStore& store, cons
       partition_counts_(store.may_be_partitioned() ? events_.topics().size() : 0) {}
 
 void PublishCheck::begin(std::uint32_t request) {
+  request_number_ = request;
   plan_.request = events_.request(request);
   plan_.origin = origin_of_request(events_, plan_.request);
   plan_.skipped.clear();

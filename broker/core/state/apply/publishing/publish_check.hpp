@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <map>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -17,7 +16,6 @@
 #include "broker/core/state/query/mark_check.hpp"
 #include "broker/core/state/query/sibling_ids.hpp"
 #include "broker/core/state/query/state_view.hpp"
-#include "broker/core/state/query/stored_entry.hpp"
 
 namespace weir::broker {
 
@@ -57,11 +55,8 @@ class PublishCheck {
 
   /// The comparison with the batch that was stored under the same key.
   struct Recall {
-    IdMatch batch;
-    BatchDigest digest = {};                                ///< of the events that were compared
-    BatchDigest stored_digest = {};                         ///< the same of that batch, unless it is packed
-    std::uint32_t stored_first = 0;                         ///< the ordinal of its first event, unless it is packed
-    std::vector<BatchResults::Stored> results_before = {};  ///< what it stored
+    BatchMatch batch;
+    BatchDigest digest = {};  ///< of the events that were compared
     std::vector<wire::EventResult> results = {};
   };
   /// What the new events of the request need.
@@ -92,9 +87,8 @@ class PublishCheck {
 
   // --- ids and keys of batches (publish_check_ids.cpp)
   Progress batch_key_is_new(Budget& budget);
-  [[nodiscard]] bool begin_recall();
-  /// Compares the next event, and finds its place. False: it differs.
-  [[nodiscard]] bool recall_next();
+  /// Adds the next event to the digest, and finds its place.
+  void recall_next();
   /// As far as it is still known. `given` is what the first attempt stored it as.
   [[nodiscard]] wire::EventResult recall_event(std::uint32_t ordinal, const std::optional<wire::EventResult>& given);
   [[nodiscard]] Duplicate check_id(std::uint32_t ordinal);
@@ -104,8 +98,7 @@ class PublishCheck {
   [[nodiscard]] std::expected<wire::EventResult, wire::Refused> compare(const IdMatch& match,
                                                                         const wire::EventView& event,
                                                                         std::uint32_t number);
-  [[nodiscard]] wire::EventResult original(const IdMatch& match);
-  [[nodiscard]] const StoredEntry& earlier_entry(const DecodedEntryPtr& entry);
+  [[nodiscard]] wire::EventResult original(const IdMatch& match) const;
 
   // --- Kafka's record batches and transactions (publish_check_records.cpp)
   Progress batches_have_their_turn(Budget& budget);
@@ -137,10 +130,9 @@ class PublishCheck {
   const Past& past_;
   const std::vector<bool> may_be_in_log_;        ///< by ordinal
   std::vector<std::uint32_t> partition_counts_;  ///< by the topic's number in the entry; 0 = not looked up
-  /// Many duplicates often lead to the same few entries, and each entry costs a pass over it.
-  std::map<raft::Index, StoredEntry> earlier_;
 
   // --- of the request
+  std::uint32_t request_number_ = 0;
   PublishPlan plan_;
   wire::Outcome outcome_;
   std::uint32_t retried_events_ = 0;

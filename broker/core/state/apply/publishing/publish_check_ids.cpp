@@ -50,7 +50,7 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
         id_reuse_without_event(number, "this id belongs to a delayed event with " + std::string(kSomeDifference)));
   }
   if (!match.is_event()) {
-    const wire::Claimed claimed = search_.describe(match);
+    const wire::Claimed claimed = IdSearch::describe(match);
     return std::unexpected(wire::Refused{.kind = wire::RefusalKind::id_claimed,
                                          .event = number,
                                          .offset = {},
@@ -59,11 +59,10 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
   }
   wire::EventResult stored = original(match);
   stored.storing = wire::Storing::duplicate;
-  const bool is_same = match.row ? is_same_content(match.row->content, event, level)
-                                 : is_same_content(match.entry->publish()->event(match.place.ordinal), event, level);
+  const bool is_same =
+      match.row ? is_same_content(match.row->content, event, level) : match.logged->has_content_of(event, level);
   if (is_same) { return stored; }
-  const std::string other =
-      match.row ? std::string(kSomeDifference) : difference(match.entry->publish()->event(match.place.ordinal), event);
+  const std::string other = match.row ? std::string(kSomeDifference) : match.logged->difference_from(event);
   return std::unexpected(
       wire::Refused{.kind = wire::RefusalKind::id_reuse,
                     .event = number,
@@ -73,42 +72,27 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
                               "; nothing was stored now"});
 }
 
-wire::EventResult PublishCheck::original(const IdMatch& match) {
-  if (match.entry == entry_) { return store_.result(match.place.ordinal); }
-  return match.row ? search_.original(match) : earlier_entry(match.entry).at(match.place.ordinal);
-}
-
-const StoredEntry& PublishCheck::earlier_entry(const DecodedEntryPtr& entry) {
-  return earlier_.try_emplace(entry->index, entry, topics_).first->second;
+wire::EventResult PublishCheck::original(const IdMatch& match) const {
+  const bool is_of_this_entry = match.logged && match.logged->place.log_index == entry_->index;
+  return is_of_this_entry ? store_.result(match.logged->place.ordinal) : IdSearch::original(match);
 }
 
 // --- keys of batches
 
-/// From Level::packs on, batches are compared by their digests, because that is all that a pack has of one.
 PublishCheck::Progress PublishCheck::batch_key_is_new(Budget& budget) {
   const wire::RequestView& request = plan_.request;
-  bool is_same = true;
   if (!recall_) {
     if (!store_.is_batch() || request.request_id.empty()) { return Progress::passed; }
-    const BatchScope scope = BatchScope::of(events_, request);
-    auto batch = search_.match_batch(request.request_id, scope, past_);
+    auto batch = search_.match_batch(request_number_, past_);
     if (!batch) { return Progress::passed; }
-    // The digest does not cover the topics of delayed events.
-    const bool has_same_topics = !batch->results.scope || batch->results.scope->topics == scope.topics;
-    recall_ = Recall{.batch = std::move(batch->place),
-                     .digest = BatchDigest(request.commits),
-                     .results_before = std::move(batch->results.events)};
-    is_same = has_same_topics && begin_recall();
+    recall_ = Recall{.batch = *std::move(batch), .digest = BatchDigest(request.commits)};
   }
-  for (; is_same && next_ < request.event_count; ++next_) {
+  const BatchMatch& batch = recall_->batch;
+  for (; !batch.differs && next_ < request.event_count; ++next_) {
     if (!budget.spend()) { return Progress::unfinished; }
-    is_same = recall_next();
+    recall_next();
   }
-  if (is_same && state_.level() >= wire::Level::packs) {
-    const PackedId* const packed = recall_->batch.packed;
-    is_same = recall_->digest.value() == (packed == nullptr ? recall_->stored_digest.value() : packed->row.content);
-  }
-  if (!is_same) {
+  if (batch.differs || (state_.level() >= wire::Level::packs && recall_->digest.value() != batch.digest)) {
     // No single event is at fault. This number stands for the whole batch.
     return refuse(
         id_reuse_without_event(request.event_count,
@@ -120,40 +104,18 @@ PublishCheck::Progress PublishCheck::batch_key_is_new(Budget& budget) {
   return Progress::responded;
 }
 
-bool PublishCheck::begin_recall() {
-  const IdMatch& batch = recall_->batch;
-  if (recall_->results_before.size() != plan_.request.event_count) { return false; }
-  if (batch.packed != nullptr) { return true; }
-  const wire::RequestView stored = batch.entry->publish()->request(batch.place.ordinal);
-  recall_->stored_digest = BatchDigest(stored.commits);
-  recall_->stored_first = stored.first_event;
-  return state_.level() >= wire::Level::packs || stored.commits == plan_.request.commits;
-}
-
-bool PublishCheck::recall_next() {
+void PublishCheck::recall_next() {
   const std::uint32_t ordinal = plan_.request.first_event + next_;
-  const wire::EventView event = events_.event(ordinal);
-  const IdMatch& batch = recall_->batch;
-  recall_->digest.add(event);
+  const BatchMatch& batch = recall_->batch;
+  recall_->digest.add(events_.event(ordinal));
   std::optional<wire::EventResult> given;
-  if (batch.packed == nullptr) {
-    const std::uint32_t before = recall_->stored_first + next_;
-    const wire::EventView stored = batch.entry->publish()->event(before);
-    if (state_.level() < wire::Level::packs &&
-        (stored.topic != event.topic || stored.id != event.id || stored.source != event.source ||
-         !is_same_content(stored, event, state_.level()))) {
-      return false;
-    }
-    recall_->stored_digest.add(stored);
-    given = batch.entry == entry_ ? std::optional(store_.result(before)) : earlier_entry(batch.entry).find(before);
-  } else if (const auto& stored = recall_->results_before[next_]; stored.position != Position{}) {
-    given = {.offset = stored.offset,
-             .position = stored.position,
-             .time_ms = batch.packed->row.time_ms,
-             .partition = stored.partition};
+  if (batch.first_in_entry) {
+    given = store_.result(*batch.first_in_entry + next_);
+  } else if (const BatchResults::Stored& stored = batch.events[next_]; stored.position != Position{}) {
+    given = {
+        .offset = stored.offset, .position = stored.position, .time_ms = batch.time_ms, .partition = stored.partition};
   }
   recall_->results.push_back(recall_event(ordinal, given));
-  return true;
 }
 
 wire::EventResult PublishCheck::recall_event(std::uint32_t ordinal, const std::optional<wire::EventResult>& given) {

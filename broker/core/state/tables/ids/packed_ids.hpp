@@ -33,14 +33,9 @@ struct PackedId {
   ForeverRow row;  ///< a claim has only index and time; a batch also has its BatchDigest as content
   std::uint64_t request_number = 0;
   std::string detail;  ///< a claim's owner, or encode(BatchResults)
-
-  [[nodiscard]] bool is(std::string_view topic, const EventId& id) const {
-    return name.id == id.id && name.source == id.source && values::whole_topic(name.topic) == topic;
-  }
 };
 
 /// The rows that were found, by hash. Those of one id are in log order.
 using PackedIds = std::map<storage::IdHash, std::vector<PackedId>>;
-[[nodiscard]] const PackedIds& no_packed_ids();
 
 }  // namespace weir::broker
