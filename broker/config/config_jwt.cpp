@@ -210,8 +210,8 @@ constexpr std::array kSignedTokens = row::section(
             {.help = "What the claim `aud` of a JWT must be or contain. Without `aud`, `client_id` or `azp` counts. "
                      "The flag can be repeated",
              .values = "A list of texts, separated by commas, of which one must match",
-             .preset = "not checked",
-             .advice = "Set it if the same keys sign tokens for other services."},
+             .preset = "none, and a JWT with `aud` is refused",
+             .advice = "Set it if your tokens have `aud`, or the same keys sign tokens for other services."},
             set_audiences,
             [](const Config& c) { return c.tokens.jwt.audiences.empty() ? "" : c.tokens.jwt.audiences.front(); })),
         repeatable(row::other(

@@ -107,7 +107,8 @@ std::expected<void, Failure> check_jwt_type(const JwtParts& token, const JwtRule
 }
 
 std::expected<void, Failure> check_audience(const JwtClaims& claims, const JwtRules& rules) {
-  if (rules.audiences.empty()) { return {}; }
+  // RFC 7519 §4.1.3: a token that names its audience is for nobody else, even without the setting.
+  if (rules.audiences.empty() && !claims.contains("aud")) { return {}; }
   // Where there is an audience, the other two only name who asked for the token.
   for (const std::string_view name : {"aud", "client_id", "azp"}) {
     if (!claims.contains(name)) { continue; }

@@ -38,7 +38,7 @@ struct JwtRules {
   std::optional<std::vector<JwtKey>> fetched;
   std::string key_server_warning;      ///< for /readyz; empty if all is well
   std::string issuer;                  ///< empty = any
-  std::vector<std::string> audiences;  ///< empty = any
+  std::vector<std::string> audiences;  ///< empty = only tokens without `aud`
   std::vector<std::string> types;      ///< of jwt_type(); empty = any
   std::vector<RequiredClaim> required;
   std::optional<std::uint64_t> leeway_ms;

@@ -11,7 +11,9 @@ import jwt
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from broker_client import Stream
+from cluster import wait_until
 from signing import KEYS, SECRET, claims, public_pem, request, serving, signed
+from users import broker_for_users, signed_in
 from websocket_client import WebSocket
 
 RIGHTS_MAX = 512
@@ -124,6 +126,17 @@ class Claims(unittest.TestCase):
             self.assertIn("jwt.token_bytes", str(socket.next_op("error")))
         self.assertEqual(request(self.broker, None, f"{path}&access_token={signed()}&key={'k' * 4096}").status, 414)
         self.assertEqual(request(self.broker, None, f"{path}&access_token={token}{token}").status, 431)
+
+
+class WithoutAnAudience(unittest.TestCase):
+    def test_a_token_that_names_one_is_refused(self):
+        with broker_for_users() as broker:
+            for named, status in ({}, 200), ({"azp": "shop"}, 200), ({"aud": "shop"}, 401), ({"aud": []}, 401):
+                with signed_in(broker, sub="ann", **named) as user:
+                    response = user.get("/v1/session")
+                self.assertEqual(response.status, status, named)
+                self.assertEqual(b"jwt.audience" in response.body, status == 401, response)
+            wait_until(lambda: "jwt.audience" in broker.log_text(), 30, "the log names the setting")
 
 
 if __name__ == "__main__":
