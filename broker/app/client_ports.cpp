@@ -45,7 +45,8 @@ http::HttpConfig http_config_of(const Config& config) {
           .loopback_only = is_loopback(config.http) && !(config.waivers.behind_proxy && config.admin),
           .behind_proxy = config.waivers.behind_proxy,
           .advertised = config.node.http_address,
-          .playground = values::process_environment("WEIR_PLAYGROUND").value_or("")};
+          .playground = values::process_environment("WEIR_PLAYGROUND").value_or(""),
+          .other_addresses = {config.node.raft_address, config.node.clients.kafka}};
 }
 
 }  // namespace

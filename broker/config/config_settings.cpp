@@ -301,7 +301,8 @@ constexpr std::array kAddresses = row::section(
                        "begin with one partition."}),
         row::other(
             "http.origins", "http-origins",
-            {.help = "Origins of web pages that may use this broker, besides its own address",
+            {.help = "Origins of web pages that may use this broker, besides its own address. A broker without tokens "
+                     "also takes their names in `Host`",
              .values = "A list such as `https://*.example.com,http://localhost:3000`, or `*` for any page",
              .preset = "none",
              .advice = "With `*`, every web page that a user of your network opens can read and write events."},

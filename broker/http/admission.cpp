@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/http/message/bearer.hpp"
+#include "broker/http/message/origin.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -35,6 +36,14 @@ Decision authorize_place(const Request& request) {
   return std::unexpected(std::move(refusal));
 }
 
+/// Where a token is needed, a page gains nothing by pointing its name at the broker.
+Decision authorize_host(Connection& connection, const Request& request, const Route& route) {
+  if (connection.thread().credentials().are_needed() || route.is(kHealthCheck)) { return {}; }
+  auto allowed = check_open_host(request, connection.http().access());
+  if (!allowed) { return std::unexpected(forbidden(std::move(allowed.error()))); }
+  return {};
+}
+
 /// An invalid token in a header is refused at once. A browser sends the cookie of an old session by itself.
 Decision refusal_of(Connection& connection, const Request& request, Transport transport) {
   if (transport == Transport::websocket && !request.field("authorization")) { return {}; }
@@ -45,6 +54,11 @@ Decision refusal_of(Connection& connection, const Request& request, Transport tr
 
 std::optional<Decision> authorize_request(Connection& connection, Request& request, const Match& match,
                                           Transport transport) {
+  Decision host = authorize_host(connection, request, *match.route);
+  if (!host) {
+    // A node that has just started may not know yet that the cluster has tokens.
+    return connection.thread().credentials().are_complete() ? std::optional(std::move(host)) : std::nullopt;
+  }
   if (match.route->needs == Needs::nothing && transport == Transport::http) { return Decision{}; }
   Visitor& visitor = connection.visitor();
   switch (authenticate(visitor, connection.thread().credentials(), token_in(request), purpose_of(request))) {

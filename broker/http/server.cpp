@@ -19,6 +19,11 @@ AccessRules access_rules(const HttpConfig& config, const ServiceConfig& service)
   AccessRules rules{.origins = config.origins, .loopback_only = config.loopback_only};
   if (config.behind_proxy) { rules.encrypted_by = EncryptedBy::proxy; }
   if (service.certificates) { rules.encrypted_by = EncryptedBy::broker; }
+  std::vector<std::string> addresses = config.other_addresses;
+  addresses.push_back(config.advertised);
+  for (const std::string& address : addresses) {
+    if (const auto parsed = parse_web_address(address)) { rules.own_names.push_back(parsed->endpoint.host); }
+  }
   if (config.advertised.empty()) { return rules; }
   if (auto own = values::parse_origin(web_url(config.advertised))) { rules.advertised = *std::move(own); }
   return rules;

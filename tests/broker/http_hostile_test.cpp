@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tests/broker/http_fixture.hpp"
+#include "tests/broker/tokens.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -247,6 +248,27 @@ TEST(Hostile, Fault115OtherSitesAndRebindingAreRefused) {
   EXPECT_EQ(TestWebSocket(broker.port(), "/v1/ws", "Origin: http://evil.example\r\n").status(), 403U);
   EXPECT_EQ(TestWebSocket(broker.port(), "/v1/ws", "Origin: http://localhost\r\n").status(), 101U);
   EXPECT_EQ(ask(broker, "GET /v1/topics").body, "{\"topics\":[]}\n");
+}
+
+TEST(Hostile, Fault115RebindingIsRefusedBeyondLoopbackUntilThereAreTokens) {
+  TestBroker broker({}, Start::leading, {}, nullptr, [](TestConfig& config) {
+    config.loopback_only = false;
+    config.advertised = "broker.example:7400";
+  });
+  const auto get = [&broker](const std::string& path, const std::string& host) {
+    TestClient client(broker.port());
+    client.send("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n");
+    return client.reply();
+  };
+  for (const char* const path : {"/v1/topics", "/v1/backup", "/metrics", "/ui/"}) {
+    const Reply refused = get(path, "evil.example");
+    EXPECT_EQ(refused.status, 403U) << path;
+    EXPECT_TRUE(refused.body.contains("http.origins")) << refused.body;
+  }
+  EXPECT_EQ(get("/healthz", "evil.example").status, 200U);
+  EXPECT_EQ(get("/v1/topics", "broker.example").status, 200U);
+  broker.set_tokens(table_of({{"ops", {"admin"}}}));
+  EXPECT_EQ(get("/v1/topics", "evil.example").status, 401U);
 }
 
 }  // namespace

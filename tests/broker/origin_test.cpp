@@ -26,6 +26,24 @@ TEST(Origins, AWildcardMatchesSubdomainsWithTheSameSchemeAndPort) {
   EXPECT_TRUE(entry_allows("http://*.localhost:3000", "http://app.localhost:3000"));
 }
 
+TEST(Origins, ABrokerWithoutTokensTakesOnlyNamesThatNoStrangerCanPointAtIt) {
+  const AccessRules rules{.origins = {"https://app.example:8443", "http://*.lab.example"},
+                          .loopback_only = false,
+                          .own_names = {"N1.example"}};
+  const auto takes = [&rules](std::string host) {
+    Request request;
+    request.fields = {{"host", std::move(host)}};
+    return check_open_host(request, rules).has_value();
+  };
+  for (const char* host : {"10.0.0.7:7400", "[fd00::1]:7400", "weir:7400", "a.localhost", "n1.example:1", "APP.example",
+                           "a.lab.example"}) {
+    EXPECT_TRUE(takes(host)) << host;
+  }
+  for (const char* host : {"news.example:7400", "10.0.0.7.example", "lab.example", "x.app.example", "weir."}) {
+    EXPECT_FALSE(takes(host)) << host;
+  }
+}
+
 TEST(Origins, AnEntryIsSpelledAsBrowsersSendIt) {
   EXPECT_TRUE(entry_allows("http://[0:0:0:0:0:0:0:1]:03000", "http://[::1]:3000"));
   EXPECT_TRUE(entry_allows("http://[::1]", "http://[::1]"));

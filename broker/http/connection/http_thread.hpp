@@ -25,6 +25,8 @@ struct HttpConfig {
   bool behind_proxy = false;    ///< a proxy encrypts, and says so in X-Forwarded-Proto
   std::string advertised = {};  ///< this port as the cluster shows it; see runtime/web_address.hpp
   std::string playground = {};  ///< "ADDRESS SECRET" on the nodes of `weir dev --playground`
+  /// Its other advertised addresses. Members and clients may reach this port at their hosts.
+  std::vector<std::string> other_addresses = {};
 };
 
 class HttpThread {

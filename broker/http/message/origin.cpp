@@ -14,9 +14,20 @@ std::string_view without_port(std::string_view host) {
   return host.substr(0, host.find(':'));
 }
 
-bool is_loopback_ipv4(std::string_view host) {
-  return host.starts_with("127.") && std::ranges::count(host, '.') == 3 &&
+bool is_ipv4(std::string_view host) {
+  return std::ranges::count(host, '.') == 3 &&
          std::ranges::all_of(host, [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
+}
+
+bool is_loopback_ipv4(std::string_view host) {
+  return host.starts_with("127.") && is_ipv4(host);
+}
+
+/// Whether an entry of http.origins allows pages of this host, with any scheme and port.
+bool allows_host(std::string_view allowed, const std::string& name) {
+  const std::size_t scheme_end = allowed.find("://");
+  return values::origin_matches(
+      scheme_end == std::string_view::npos ? allowed : without_port(allowed.substr(scheme_end + 3)), name);
 }
 
 /// `url`: an origin, or the URL of a page.
@@ -61,6 +72,18 @@ std::expected<void, std::string> check_access(const Request& request, const Acce
   if (std::ranges::any_of(rules.origins, allows) || (!asking.empty() && as_page == rules.advertised)) { return {}; }
   return std::unexpected("pages of " + std::string(*origin) +
                          " may not use this broker; add the origin to http.origins to allow them");
+}
+
+std::expected<void, std::string> check_open_host(const Request& request, const AccessRules& rules) {
+  const std::string_view host = without_port(request.field("host").value_or(""));
+  // Nobody can register any of these.
+  if (!host.contains('.') || host.starts_with('[') || is_ipv4(host) || is_loopback_host(host)) { return {}; }
+  const std::string name = to_lower(host);
+  const auto is_own = [&name](const std::string& own) { return equal_ignoring_case(own, name); };
+  const auto allows = [&name](const std::string& allowed) { return allows_host(allowed, name); };
+  if (std::ranges::any_of(rules.own_names, is_own) || std::ranges::any_of(rules.origins, allows)) { return {}; }
+  return std::unexpected("this broker has no tokens, so it does not respond to the name " + name +
+                         " in Host; add http://" + name + " to http.origins, or use its IP address");
 }
 
 bool came_encrypted(const Request& request, const AccessRules& rules) {

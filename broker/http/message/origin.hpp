@@ -22,11 +22,16 @@ struct AccessRules {
   bool loopback_only = true;
   std::string advertised = {};  ///< the origin at which clients reach this node; empty = unknown
   EncryptedBy encrypted_by = EncryptedBy::nobody;
+  std::vector<std::string> own_names = {};  ///< the hosts of this node's advertised addresses
 };
 
 /// The error is the detail of a 403 response. Browsers send Origin with requests that pages of other sites make;
 /// clients that send none pass.
 [[nodiscard]] std::expected<void, std::string> check_access(const Request& request, const AccessRules& rules);
+
+/// For a broker without tokens: refuses a name in Host that a web page could have pointed at it (DNS rebinding). The
+/// error is the detail of a 403 response.
+[[nodiscard]] std::expected<void, std::string> check_open_host(const Request& request, const AccessRules& rules);
 
 /// Whether the client speaks HTTPS, to this node or to the proxy in front of it.
 [[nodiscard]] bool came_encrypted(const Request& request, const AccessRules& rules);
