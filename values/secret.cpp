@@ -5,6 +5,7 @@
 #include <openssl/rand.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <stdexcept>
 #include <system_error>
@@ -28,6 +29,67 @@ bool is_plain_file_name(std::string_view name) {
   if (name.size() < kPasswordBytesMin) { return true; }
   if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_./") != std::string_view::npos) { return false; }
   return name.starts_with('/') || (name.size() < kSecretBytesMin && name.find_first_of("./") != std::string_view::npos);
+}
+
+constexpr std::string_view kAlphanumerics = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+
+/// Tells a secret from the rest of a long name: it has letters of both cases, or begins with one long word.
+bool looks_random(std::string_view secret) {
+  const auto has = [secret](char first, char last) {
+    return std::ranges::any_of(secret, [=](char c) { return c >= first && c <= last; });
+  };
+  return secret.size() >= kSecretBytesMin &&
+         ((has('a', 'z') && has('A', 'Z')) || secret.find_first_not_of(kAlphanumerics) >= kSecretBytesMin);
+}
+
+/// How many characters at the beginning are of this kind.
+std::size_t run_of(std::string_view text, bool (&is_of_kind)(char)) {
+  return static_cast<std::size_t>(std::ranges::find_if_not(text, is_of_kind) - text.begin());
+}
+
+bool is_base64url_character(char c) {
+  return kAlphanumerics.contains(c) || c == '-' || c == '_';
+}
+
+bool is_escaped_secret_character(char c) {
+  return is_secret_character(c) || c == '%';
+}
+
+/// The credential with which a text begins. Its first `public_size` bytes may be shown.
+struct Credential {
+  std::size_t size = 0;  ///< 0 = there is none
+  std::size_t public_size = 0;
+};
+
+Credential token_at(std::string_view text) {
+  if (!text.starts_with(kTokenBegin)) { return {}; }
+  const std::string_view head = text.substr(kTokenBegin.size(), kTokenNameBytesMax + 1);
+  if (!head.contains('_') || !is_token_name(head.substr(0, head.find('_')))) { return {}; }
+  const std::size_t begin = kTokenBegin.size() + head.find('_') + 1;
+  const std::string_view sample = text.substr(begin, 2 * kSecretBytesMin);
+  if (!looks_random(sample.substr(0, run_of(sample, is_escaped_secret_character)))) { return {}; }
+  return {.size = begin + run_of(text.substr(begin), is_escaped_secret_character), .public_size = begin};
+}
+
+/// Three parts in base64url: a header that begins with `{`, claims, and a signature.
+Credential jwt_at(std::string_view text) {
+  constexpr std::array<std::size_t, 3> kPartBytesMin{16, 3, kSecretBytesMin};
+  if (!text.starts_with("ey") && !text.starts_with("ew")) { return {}; }
+  std::size_t size = 0;
+  for (const std::size_t bytes_min : kPartBytesMin) {
+    if (size != 0) {
+      if (!text.substr(size).starts_with('.')) { return {}; }
+      ++size;
+    }
+    const std::size_t part = run_of(text.substr(size), is_base64url_character);
+    if (part < bytes_min) { return {}; }
+    size += part;
+  }
+  return {.size = size};
+}
+
+Credential credential_at(std::string_view text) {
+  return text.starts_with(kTokenBegin) ? token_at(text) : jwt_at(text);
 }
 
 }  // namespace
@@ -108,6 +170,32 @@ std::optional<std::string_view> token_name(std::string_view token) {
   const std::string_view secret = token.substr(end + 1);
   if (secret.size() < kSecretBytesMin || !std::ranges::all_of(secret, is_secret_character)) { return std::nullopt; }
   return token.substr(0, end);
+}
+
+bool is_credential(std::string_view text) {
+  for (const std::string_view prefix : {"jwt:", "Bearer "}) {
+    if (text.starts_with(prefix)) { text.remove_prefix(prefix.size()); }
+  }
+  // With a slash it is a topic, unless it is padded as base64 is.
+  if (text.contains('/') && !text.contains('=')) { return false; }
+  const std::size_t size = credential_at(text).size;
+  return size != 0 && text.find_first_not_of(" \t\r\n", size) == std::string_view::npos;
+}
+
+std::string without_credentials(std::string_view text) {
+  std::string shown;
+  for (std::size_t at = 0; at < text.size();) {
+    // Only a word begins one. In a URL, the character before it may be escaped, as in `jwt%3A`.
+    const bool begins_word = at == 0 || !is_base64url_character(text[at - 1]) || (at >= 3 && text[at - 3] == '%');
+    const Credential found = begins_word ? credential_at(text.substr(at)) : Credential{};
+    if (found.size == 0) {
+      shown += text[at++];
+    } else {
+      shown.append(text.substr(at, found.public_size)).append("<hidden>");
+      at += found.size;
+    }
+  }
+  return shown;
 }
 
 }  // namespace weir::values

@@ -46,4 +46,12 @@ using Digest = std::array<std::uint8_t, 32>;
 /// `A-Z a-z 0-9 - . _ ~ + / =` after the name.
 [[nodiscard]] std::optional<std::string_view> token_name(std::string_view token);
 
+/// Whether a text that stands for a name is a token or a JWT instead, also after `jwt:` or `Bearer `.
+[[nodiscard]] bool is_credential(std::string_view text);
+/// What to say of such a name.
+inline constexpr std::string_view kCredentialAsName =
+    "this is a token, not a name, and it stays valid: use the NAME of weir_NAME_SECRET, or the claim sub of a JWT";
+/// The text without the secret parts of the tokens and JWTs in it.
+[[nodiscard]] std::string without_credentials(std::string_view text);
+
 }  // namespace weir::values

@@ -8,6 +8,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/session/audit.hpp"
 #include "values/json_slices.hpp"
+#include "values/secret.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -34,6 +35,13 @@ namespace {
   return text;
 }
 
+/// What is no token's name may be a secret without its `weir_NAME_`, which the log would not recognise.
+[[nodiscard]] std::string audited_path(const std::string& path) {
+  constexpr std::string_view kTokens = "/v1/tokens/";
+  const bool is_hidden = path.starts_with(kTokens) && !values::is_token_name(path.substr(kTokens.size()));
+  return is_hidden ? std::string(kTokens) + "<hidden>" : path;
+}
+
 /// A key may name the person who is to be forgotten.
 [[nodiscard]] std::string audited_query(const Request& request, const Route& route) {
   if (!route.is(kHidesKey)) { return request.query; }
@@ -57,7 +65,8 @@ void audit_request(Connection& connection, const Request& request, const Route* 
   const bool is_done = response.status < 300 || response.status == kOutcomeUnknown || !response.outcome.empty();
   // A query that was not accepted may hold a token under any name.
   const std::string query = is_done && route != nullptr ? audited_query(request, *route) : "";
-  const std::string target = request.method_text + ' ' + request.path + (query.empty() ? "" : '?' + query);
+  const std::string target =
+      request.method_text + ' ' + audited_path(request.path) + (query.empty() ? "" : '?' + query);
   const std::string status = std::to_string(response.status);
   const std::string outcome = response.outcome.empty() ? problem_detail(response) : response.outcome;
   const bool has_body = is_done && route != nullptr && route->is(kReadsBody);

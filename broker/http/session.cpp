@@ -24,6 +24,7 @@
 #include "broker/http/websocket/websocket.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
+#include "values/secret.hpp"
 
 namespace weir::broker::http {
 
@@ -105,7 +106,13 @@ std::expected<Match, Problem> admit(Request& request, Connection& connection) {
   if (const auto coding = content_coding(request); !coding) {
     return std::unexpected(unsupported_coding(coding.error()));
   }
-  return find_route(request);
+  auto match = find_route(request);
+  // What an earlier release has stored under such a name can still be read and removed.
+  const bool may_store = request.method == Method::put || request.method == Method::post;
+  if (match && may_store && values::is_credential(match->name)) {
+    return std::unexpected(problem_of(bad_request(std::string(values::kCredentialAsName))));
+  }
+  return match;
 }
 
 /// What waited for events, or for this node to catch up, is not given to somebody whose token has ended meanwhile. A

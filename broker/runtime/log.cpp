@@ -13,6 +13,7 @@
 
 #include "broker/runtime/standard_output.hpp"
 #include "storage/thread_start.hpp"
+#include "values/secret.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
 
@@ -115,6 +116,12 @@ void append_json_field(std::string& out, const LogField& field) {
   out += '"';
 }
 
+/// A client may have sent its token in place of any name.
+[[nodiscard]] LogField redacted(LogField field) {
+  field.value = values::without_credentials(field.value);
+  return field;
+}
+
 [[nodiscard]] spdlog::level::level_enum spdlog_level(LogLevel level) {
   switch (level) {
     case LogLevel::debug:
@@ -203,14 +210,14 @@ std::string log_payload(LogFormat format, LogLevel level, std::string_view node,
   if (format == LogFormat::json) {
     append_json_field(out, {"level", to_string(level)});
     append_json_field(out, {"node", node});
-    append_json_field(out, {"msg", text});
-    for (const LogField& field : fields) { append_json_field(out, field); }
+    append_json_field(out, redacted({"msg", text}));
+    for (const LogField& field : fields) { append_json_field(out, redacted(field)); }
     return out;
   }
   out += to_string(level);
   append_text_field(out, {"node", node});
-  append_text_field(out, {"msg", text});
-  for (const LogField& field : fields) { append_text_field(out, field); }
+  append_text_field(out, redacted({"msg", text}));
+  for (const LogField& field : fields) { append_text_field(out, redacted(field)); }
   return out;
 }
 

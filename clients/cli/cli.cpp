@@ -147,6 +147,7 @@ int run(int argc, char** argv, const ServerCommands& server) {
   const std::vector<std::string> typed(argv + std::min(argc, 1), argv + argc);
   try {
     add_verbs(root, command, server);
+    refuse_credentials_as_names(root);
     group_commands_in_help(root);
     const auto words = arrange_words(root, typed);
     if (!words) {

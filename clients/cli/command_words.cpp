@@ -20,6 +20,11 @@ namespace {
 constexpr auto kSharedOptions =
     std::to_array<std::string_view>({"--server", "--ca", "--token-file", "--timeout", "--output", "-o"});
 
+/// The options and arguments that take a name. Keys, ids and payloads may be anything.
+constexpr auto kNamingOptions =
+    std::to_array<std::string_view>({"NAME", "SUBJECT", "TOPIC", "PATTERN", "GROUP", "ID", "--group", "--topic",
+                                     "--dead-letter", "--name", "--principal", "--tenant"});
+
 /// What other tools call weir's commands. The words of a row stand for each other.
 constexpr auto kSynonyms = std::to_array<std::string_view>({
     "pub publish produce send",
@@ -131,6 +136,18 @@ std::expected<std::vector<std::string>, std::string> arrange_words(const CLI::Ap
   if (wants_help) { words.emplace_back("--help"); }
   words.insert(words.end(), word, typed.end());
   return words;
+}
+
+void refuse_credentials_as_names(CLI::App& command) {
+  const auto check = [](const std::string& name) {
+    return std::string(values::is_credential(name) ? values::kCredentialAsName : "");
+  };
+  for (CLI::Option* const option : command.get_options()) {
+    if (std::ranges::count(kNamingOptions, option->get_name()) > 0) { option->check(check, "", ""); }
+  }
+  for (CLI::App* const below : command.get_subcommands([](CLI::App* /*each*/) { return true; })) {
+    refuse_credentials_as_names(*below);
+  }
 }
 
 std::string without_secrets(std::string message, const std::vector<std::string>& typed) {

@@ -16,6 +16,9 @@ namespace weir::cli {
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> arrange_words(const CLI::App& root,
                                                                                  const std::vector<std::string>& typed);
 
+/// Makes this command, and all below it, refuse a token in place of a name before anything is sent.
+void refuse_credentials_as_names(CLI::App& command);
+
 /// Hides what may be a secret in a complaint about unexpected words: `--token TOKEN`, or a key that a shell has split.
 [[nodiscard]] std::string without_secrets(std::string message, const std::vector<std::string>& typed);
 

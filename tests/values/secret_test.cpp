@@ -63,5 +63,21 @@ TEST(Token, HasItsNameInTheMiddle) {
   }
 }
 
+TEST(Credential, IsToldFromANameAndHiddenInAText) {
+  const std::string secret = "Ab3-" + std::string(39, 'x');
+  const std::string jwt = "eyJhbGciOiJIUzI1NiJ9.e30." + secret;
+  for (const std::string& given :
+       {"weir_ops_" + secret, "weir_ops_" + std::string(32, 'f'), jwt, "jwt:" + jwt, "Bearer " + jwt + "\n"}) {
+    EXPECT_TRUE(is_credential(given)) << given;
+  }
+  for (const char* const name :
+       {"", "ops", "eyal.cohen@example.com", "weir_ops_", "weir_shop_orders/europe/germany/berlin/customers"}) {
+    EXPECT_FALSE(is_credential(name)) << name;
+    EXPECT_EQ(without_credentials(name), name);
+  }
+  EXPECT_EQ(without_credentials("PUT /v1/groups/weir_ops_" + secret + "%2B?subject=jwt%3A" + jwt + "&a=b"),
+            "PUT /v1/groups/weir_ops_<hidden>?subject=jwt%3A<hidden>&a=b");
+}
+
 }  // namespace
 }  // namespace weir::values

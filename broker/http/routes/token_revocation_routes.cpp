@@ -10,6 +10,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "values/quantity.hpp"
+#include "values/secret.hpp"
 
 namespace weir::broker::http {
 
@@ -41,6 +42,7 @@ std::expected<RevocationAsked, Failure> parse_subject(const Request& request, co
 
 Decision take_revocation(RevocationAsked& asked, std::string_view body) {
   wire::TokenChange& change = asked.change;
+  if (values::is_credential(change.subject)) { return refuse(std::string(values::kCredentialAsName)); }
   const auto members = members_of_body(body, 1);
   if (!members) { return refuse(members.error()); }
   change.action = wire::TokenAction::revoke;

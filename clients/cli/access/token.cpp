@@ -166,6 +166,10 @@ ExitCode run_token_rm(const TokenOptions& options, const Invocation& invocation)
     return refuse(options.name + " is a user, not a token; sign the user out with: weir revocation add " +
                   shell_word(options.name) + " --for 24h" + broker_flags(invocation));
   }
+  // It may be the secret alone, which must not travel in a URL.
+  if (!values::is_token_name(options.name)) {
+    return refuse("a token's name is 1 to 32 of a-z, 0-9 and '-'; in weir_NAME_SECRET it is the part in the middle");
+  }
   const auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto removed = client::Client(*settings).ask_leader(token_request("DELETE", options.name));

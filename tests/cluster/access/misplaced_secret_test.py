@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A secret that is given in place of its file's name is printed nowhere (FAULTS 113)."""
+"""A secret that is given in place of a name, or of its file's name, is printed nowhere (FAULTS 113)."""
 
 import os
 import re
@@ -10,9 +10,10 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import TIME_FACTOR, Cluster, binary, free_ports
+from cluster import TIME_FACTOR, Cluster, binary, free_ports, wait_until
 from manual import DOCS
 from secrets_in_output import MARK, new_secret, new_token
+from users import broker_for_users, signed_in, weir
 
 HIDDEN = "<hidden: may be a secret>"
 KEY = f"-----BEGIN PRIVATE KEY-----\n{new_secret()}/{new_secret()}\n-----END PRIVATE KEY-----"
@@ -93,6 +94,48 @@ class MisplacedSecret(unittest.TestCase):
         ):
             with self.subTest(words[:-1]):
                 self.weir(*words)
+
+
+class SecretAsName(unittest.TestCase):
+    def setUp(self):
+        self.broker = self.enterContext(broker_for_users())
+        with signed_in(self.broker, sub="ann") as user:
+            self.secrets = [new_token("ops"), user.token]
+
+    def assert_not_logged(self):
+        self.broker.client.request("PUT", "/v1/topics/last", "{}")
+        wait_until(lambda: "/v1/topics/last" in self.broker.log_text(), 30, "the log is written")
+        for secret in self.secrets:
+            self.assertNotIn(secret[-32:], self.broker.log_text())
+
+    def test_a_command_refuses_it_before_it_sends_it(self):
+        for secret in self.secrets:
+            for words in (
+                ["token", "rm", secret],
+                ["revocation", "add", secret, "--for", "1h"],
+                ["revocation", "rm", f"jwt:{secret}"],
+                ["topic", "create", secret],
+                ["connection", "ls", "--principal", secret],
+            ):
+                ran = weir(self.broker.client, *words)
+                self.assertEqual(ran.returncode, 2, ran.stderr)
+                self.assertIn("this is a token, not a name", ran.stderr)
+                self.assertNotIn(secret[-32:], ran.stderr)
+        self.assertIn("a token's name is", weir(self.broker.client, "token", "rm", new_secret()).stderr)
+        self.assertNotIn("refused a client", self.broker.log_text())
+
+    def test_the_broker_neither_stores_nor_logs_it(self):
+        ask = self.broker.client.request
+        self.assertEqual(ask("DELETE", f"/v1/tokens/{self.secrets[0][-43:]}").status, 400)
+        for secret in self.secrets:
+            self.assertEqual(ask("PUT", f"/v1/revocations?subject={secret}", '{"for":"1h"}').status, 400)
+            self.assertEqual(ask("PUT", f"/v1/groups/{secret}", '{"pattern":"t"}').status, 400)
+            self.assertEqual(ask("POST", f"/v1/events/{secret}", "1").status, 400)
+            self.assertEqual(ask("DELETE", f"/v1/tokens/{secret}").status, 400)
+            self.assertEqual(ask("DELETE", f"/v1/topics/{secret}").status, 404)
+        self.assertEqual(ask("GET", "/v1/revocations").json()["revocations"], [])
+        self.assertEqual(ask("PUT", "/v1/revocations?subject=eyal.cohen@example.com", '{"for":"1h"}').status, 201)
+        self.assert_not_logged()
 
 
 if __name__ == "__main__":
