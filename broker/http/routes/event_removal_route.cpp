@@ -11,6 +11,7 @@
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "broker/service/session/barrier.hpp"
 #include "broker/service/session/event_removal.hpp"
 
 namespace weir::broker::http {
@@ -52,9 +53,13 @@ namespace {
   return RemovalQuery{.topic = std::move(topic), .events = std::move(asked)};
 }
 
-[[nodiscard]] std::expected<RemovalRequest, Failure> parse_event_removal(const Request& request,
-                                                                         const std::string& topic,
-                                                                         const HttpLimits& limits) {
+struct AskedRemoval {
+  RemovalRequest request;
+  bool lacks_partition = false;  ///< it has an offset alone
+};
+
+[[nodiscard]] std::expected<AskedRemoval, Failure> parse_event_removal(const Request& request, const std::string& topic,
+                                                                       const HttpLimits& limits) {
   if (const auto checked = check_topic(topic); !checked) { return refuse(checked.error()); }
   if (!request.body.empty()) { return refuse("this route takes no body"); }
   const auto query = Query::parse(request.query, {"offset", "partition", "key", "after", "dry_run", "timeout"});
@@ -66,25 +71,40 @@ namespace {
   if (!options) { return std::unexpected(options.error()); }
   auto events = query->get("key") ? removal_by_key(*query, topic) : removal_by_offset(*query, topic);
   if (!events) { return std::unexpected(std::move(events.error())); }
-  return RemovalRequest{
-      .query = *std::move(events), .timeout_ms = options->timeout_ms, .is_dry_run = options->is_dry_run};
+  return AskedRemoval{
+      .request = {.query = *std::move(events), .timeout_ms = options->timeout_ms, .is_dry_run = options->is_dry_run},
+      .lacks_partition = query->get("offset") && !query->get("partition")};
+}
+
+boost::asio::awaitable<Decision> require_one_partition(std::shared_ptr<NetThread> thread, std::string topic,
+                                                       std::uint32_t timeout_ms) {
+  const auto passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return passed; }
+  const auto known = co_await thread->gateway().call(&Node::topic, topic);
+  if (!known || known->partitions.size() <= 1) { co_return Decision{}; }
+  co_return refuse("topic '" + topic + "' has several partitions, each with its own offsets; name the partition");
 }
 
 Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto asked = parse_event_removal(*request, topic, connection->thread().limits());
   if (!asked) { co_return to_response(asked.error()); }
-  const auto removed = co_await remove_events(connection->session(), *asked);
+  if (asked->lacks_partition) {
+    const Decision is_clear =
+        co_await require_one_partition(connection->thread_ptr(), topic, asked->request.timeout_ms);
+    if (!is_clear) { co_return to_response(is_clear.error()); }
+  }
+  const auto removed = co_await remove_events(connection->session(), asked->request);
   if (!removed) { co_return to_response(removed.error()); }
   Response response = json_response({});
-  response.is_dry_run = asked->is_dry_run;
+  response.is_dry_run = asked->request.is_dry_run;
   response.outcome = "removed " + std::to_string(removed->count) + " events";
   JsonObject object(response.body);
   object.text("topic", topic).number("removed", removed->count);
-  if (asked->is_dry_run) { object.raw("dry_run", "true"); }
+  if (asked->request.is_dry_run) { object.raw("dry_run", "true"); }
   if (removed->next) { object.text("next", removal_cursor_text(*removed->next)); }
   object.end();
   response.body += '\n';
-  if (!asked->is_dry_run) {
+  if (!asked->request.is_dry_run) {
     const auto status = co_await connection->thread().status();
     add_write_headers(response, *status);
   }

@@ -84,6 +84,12 @@ boost::asio::awaitable<std::expected<void, Failure>> remove_erased_events(std::s
 Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std::string key, std::uint32_t timeout_ms,
                  Response refusal) {
   if (!allows(connection->session()->caller(), wire::Verb::topic, topic)) { co_return refusal; }
+  if (key.empty()) {
+    const auto known = co_await connection->thread().gateway().call(&Node::topic, topic);
+    if (!known || !known->is_closed) { co_return refusal; }
+    co_return to_response(
+        bad_request("name the key to erase from this closed topic; remove an event without a key by its offset"));
+  }
   wire::TopicChange erasure{.topic = topic, .action = wire::TopicAction::erase_key, .settings = {}};
   erasure.key = wire::key_hash(key);
   const Written written = co_await write_for(*connection, erasure, timeout_ms);
@@ -143,7 +149,7 @@ constexpr Operation kKeyDeleteOperation{
     .handle = key_delete_route,
     .description = R"json({
   "summary": "Delete a key",
-  "description": "Publishes a tombstone. The key of a closed topic is erased without one, which needs `topic:`.",
+  "description": "Publishes a tombstone. The key of a closed topic is erased without one, which needs `topic:` and a key that is not empty.",
   "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout", "last"],
   "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {

@@ -39,7 +39,7 @@ void add_events(CLI::App& parent, Invocation& invocation, EventOptions& options)
   auto* rm = parent.add_subcommand("rm", "Remove one event, or all events of a key");
   rm->add_option("TOPIC", options.topic)->required();
   rm->add_option("OFFSET", options.removal.offset, "Of the event")->transform(CLI::Validator(read_whole_number, ""));
-  rm->add_option("--partition", options.removal.partition, "The partition of the offset; default: 0")
+  rm->add_option("--partition", options.removal.partition, "The partition of the offset, if the topic has several")
       ->transform(CLI::Validator(read_whole_number, ""));
   rm->add_option("--key", options.removal.key, "Remove all events with this key")
       ->check(check_not_empty, "", "")

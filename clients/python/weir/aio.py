@@ -247,7 +247,7 @@ class Client:
             count = await client.remove_events("chat", key="ann")
 
         Args:
-            partition: Of the offset. Default: 0.
+            partition: Of the offset. Required if the topic has several.
             dry_run: Only count the events.
 
         Raises:

@@ -227,7 +227,7 @@ class Client:
             count = client.remove_events("chat", key="ann")
 
         Args:
-            partition: Of the offset. Default: 0.
+            partition: Of the offset. Required if the topic has several.
             dry_run: Only count the events.
 
         Raises:
