@@ -74,10 +74,12 @@ enum class Level : std::uint16_t {
   removed_events = 8,      ///< TopicAction::remove_events
   dated_erasures = 8,      ///< PackEntry::later_removals_ms
   dedup_rule = 8,          ///< a batch's key has a scope and a window; `forever` is the longest duration
+  guarded_omissions = 9,   ///< TopicChange::omitted
+  dated_lead = 9,          ///< TimeNote::is_ahead
 };
 
 /// The highest level that this build knows.
-inline constexpr Level kLevelKnown = Level::guarded_rows;
+inline constexpr Level kLevelKnown = Level::guarded_omissions;
 
 [[nodiscard]] inline std::string to_string(Level level) {
   return std::to_string(static_cast<unsigned>(level));

@@ -21,7 +21,7 @@ raft::Bytes encode(const RetainEntry& entry) {
   const fbs::TimeNote time_note(note.leap_ms, note.doubt_ms, note.doubted_until_ms, note.lead_ms, note.settles);
   builder.Finish(fbs::CreateRetainEntry(builder, entry.time_ms, builder.CreateVector(floors), entry.claims_before.value,
                                         entry.claims_before_ms, expired, forgotten, entry.idle_as_of_ms,
-                                        entry.ended_as_of_ms, entry.time_note ? &time_note : nullptr));
+                                        entry.ended_as_of_ms, entry.time_note ? &time_note : nullptr, note.is_ahead));
   return release(builder);
 }
 
@@ -47,7 +47,8 @@ std::expected<RetainEntry, Error> decode_retain(const raft::Bytes& data) {
                        .doubt_ms = note->doubt_ms(),
                        .doubted_until_ms = note->doubted_until_ms(),
                        .lead_ms = note->lead_ms(),
-                       .settles = note->settles()};
+                       .settles = note->settles(),
+                       .is_ahead = table->is_ahead()};
   }
   entry.idle_as_of_ms = table->idle_as_of_ms();
   entry.ended_as_of_ms = table->ended_as_of_ms();

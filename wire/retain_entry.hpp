@@ -32,6 +32,7 @@ struct TimeNote {
   std::uint64_t doubted_until_ms = 0;  ///< the log time at which the grace of that start ends
   std::uint64_t lead_ms = 0;           ///< if it settles: by how much log time is ahead of the clocks
   bool settles = false;                ///< all doubts end: the last `lead_ms` of them have not passed, and the rest has
+  bool is_ahead = false;               ///< with the lag, from Level::dated_lead on: log time is ahead of the clocks
   friend bool operator==(const TimeNote&, const TimeNote&) = default;
 };
 struct RetainEntry {

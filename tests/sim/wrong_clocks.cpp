@@ -15,7 +15,7 @@ namespace {
 constexpr std::uint64_t kGraceUsMin = kSimJumpHoldMs * kMillisecond / 2;
 constexpr std::uint64_t kGraceUsMax = kSimJumpHoldMs * kMillisecond * 2;
 /// Longer than the wrong boots and the watch that follows them.
-constexpr std::uint64_t kWrongClocksKeptMs = 50'000;
+constexpr std::uint64_t kWrongClocksKeptMs = 70'000;
 /// For an election, and a few looks of the leader.
 constexpr std::uint64_t kDeletionUsMax = 10 * kSecond;
 constexpr std::int64_t kWrongHourMs = 3'600'000;

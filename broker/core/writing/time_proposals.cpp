@@ -7,7 +7,8 @@ namespace weir::broker {
 namespace {
 
 /// A start doubts all time since the last entry, and a long doubt holds delayed events back. While some wait, the log
-/// therefore gets an entry at least so often.
+/// therefore gets an entry at least so often. Likewise while log time is ahead, as a start resumes it at the last
+/// entry.
 constexpr std::uint64_t kSilenceMsMax = 600'000;
 /// A second. After a suspension, the other members' clocks seem to be behind until their next messages.
 constexpr int kLagTicks = 6;
@@ -33,12 +34,16 @@ std::optional<wire::TimeNote> TimeProposals::due_note() {
   const bool is_silent = log_time_.now(state_.time_ms(), clock_) > state_.time_ms() + kSilenceMsMax;
   const std::uint64_t lag_ms = state_.last_position() == Position{} ? 0 : log_time_.lag_ms(clock_);
   const std::uint64_t noted_ms = state_.tables().leaps.lag_ms();
+  const bool is_ahead = log_time_.is_ahead() && state_.level() >= wire::Level::dated_lead;
+  const bool was_ahead = state_.tables().leaps.ahead_since_ms().has_value();
   // Too large a note only delays deletions. Twice the lag is noted, so that one that grows takes few entries.
-  const bool differs = lag_ms > noted_ms || lag_ms < noted_ms / 4;
+  const bool differs = lag_ms > noted_ms || lag_ms < noted_ms / 4 || is_ahead != was_ahead;
   differing_ticks_ = differs ? std::min(differing_ticks_ + 1, kLagTicks) : 0;
   const bool has_changed = differing_ticks_ == kLagTicks;
-  if (!has_changed && (!is_silent || state_.schedule().rows().empty())) { return std::nullopt; }
-  return wire::TimeNote{.lead_ms = has_changed ? std::min(2 * lag_ms, kNumberLimit - 1) : noted_ms};
+  const bool needs_entries = log_time_.is_ahead() || !state_.schedule().rows().empty();
+  if (!has_changed && (!is_silent || !needs_entries)) { return std::nullopt; }
+  return wire::TimeNote{.lead_ms = has_changed ? std::min(2 * lag_ms, kNumberLimit - 1) : noted_ms,
+                        .is_ahead = has_changed ? is_ahead : was_ahead};
 }
 
 }  // namespace weir::broker

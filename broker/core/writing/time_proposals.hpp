@@ -27,7 +27,7 @@ class TimeProposals : public Task {
   LogTime& log_time_;
   const Clock& clock_;
   raft::Index proposed_;     ///< the next entry is proposed once this one is applied
-  int differing_ticks_ = 0;  ///< for so long, the lag has not fitted the one in the log
+  int differing_ticks_ = 0;  ///< for so long, the lag or the lead has not fitted what the log says
 };
 
 }  // namespace weir::broker

@@ -174,6 +174,39 @@ TEST_F(ClockJumps, ThatCorrectAClockWhichStartedAheadComeBeforeAnyDeletion) {
   EXPECT_EQ(bodies(), "") << "retention goes on, long before the clock has caught up";
 }
 
+TEST_F(ClockJumps, AgeOnceHoweverOftenTheNodeIsRestarted) {
+  // The first wrong clock is doubted, and becomes a leap in the log. The second lasts, and is believed.
+  for (const std::uint64_t wrong_for_ms : {kHoldMs / 2, 2 * kHoldMs}) {
+    const std::uint64_t right_ms = alone.clock.wall;
+    start_at(alone.state().time_ms() + (365 * kDayMs));
+    publish("a");
+    alone.pass_ms(wrong_for_ms);
+    alone.clock.wall = right_ms + wrong_for_ms;
+    alone.pass_ms(2 * kKeptMs);
+    publish("b");
+    for (const char* const body : {"c", "d", "e"}) {
+      alone.restart();
+      alone.pass_ms(kHoldMs + 2'000);
+      publish(body);
+    }
+    alone.pass_ms(2'000);
+    EXPECT_EQ(bodies(), "cde") << wrong_for_ms;
+  }
+}
+
+TEST_F(ClockJumps, ThatLeaveALongLeadDoNotDoubleLimits) {
+  start_at(kTodayMs + (365 * kDayMs));
+  publish("a");
+  start_at(kTodayMs);
+  alone.pass_ms(2 * kKeptMs);
+  const std::uint64_t began_ms = publish("b");
+  alone.pass_ms(kKeptMs - 1'000);
+  EXPECT_EQ(bodies(), "b");
+  alone.pass_ms(4'000);
+  EXPECT_EQ(bodies(), "");
+  EXPECT_LT(publish("c") - began_ms, kKeptMs + 3'000) << "the lead still shrinks";
+}
+
 TEST_F(ClockJumps, WithoutAnEntryMeanwhileLeaveNoTrace) {
   alone.clock.wall += kDayMs;
   alone.pass_ms(kHoldMs + 3'000);

@@ -95,6 +95,20 @@ TEST(LeapTable, KeepsOfItsDoubtsWhatLogTimeLeadsBy) {
   EXPECT_EQ(table.doubted_until_ms(), std::nullopt);
 }
 
+TEST(LeapTable, KnowsSinceWhenLogTimeIsAheadAndThenAssumesThatTheLeadStays) {
+  LeapTable table;
+  table.apply({.leap_ms = 900}, 1'000, 2'000);
+  table.apply({.is_ahead = true}, 2'000, 2'100);
+  table.apply({.is_ahead = true}, 2'100, 2'500);
+  table.apply({.settles = true}, 2'500, 2'600);
+  EXPECT_EQ(table.ahead_since_ms(), 2'100U);
+  EXPECT_EQ(table.lead_ms(9'000), 800U);
+  EXPECT_EQ(table.as_of(2'600), (std::vector<TimeLeap>{{.ms = 900, .ago_ms = 600}}));
+  table.apply({}, 2'600, 9'000);
+  EXPECT_EQ(table.ahead_since_ms(), std::nullopt);
+  EXPECT_EQ(table.lead_ms(9'000), 0U);
+}
+
 TEST(LeapTable, IsBoundedAndSaved) {
   LeapTable table;
   for (std::uint64_t i = 1; i <= 2 * kLeapsMax; ++i) {

@@ -14,6 +14,10 @@ constexpr std::uint64_t kStampLifeUs = 600'000'000;
 /// How long a millisecond takes while log time is ahead. Leases then last twice as long, and a lead of an hour is gone
 /// after two.
 constexpr std::uint64_t kSlowMillisecondUs = 2'000;
+/// A clock that was set to the wrong time zone leaves a shorter lead, which is gone the next day.
+constexpr std::uint64_t kShortLeadMsMax = std::uint64_t{15} * 60 * 60 * 1000;
+/// How long a millisecond takes with a longer lead. Half speed would double every limit for months or years.
+constexpr std::uint64_t kLongLeadMillisecondUs = 1'030;
 
 /// The log time at which the first doubt begins; UINT64_MAX if there is none.
 [[nodiscard]] std::uint64_t doubted_from_ms(const LeapTable& leaps) {
@@ -46,6 +50,15 @@ void LogTime::sample(const Clock& clock) {
   sampled_ = {
       .uptime_ms = clock.uptime_us() / 1000, .now_ms = std::max(clocks_ms, slowest(steady_us)), .clocks_ms = clocks_ms};
   leaps_.add(sampled_);
+  set_pace(steady_us);
+}
+
+/// Apply's bound of the lead assumes half speed unless the log says that time is ahead (LeapTable::lead_ms).
+void LogTime::set_pace(std::uint64_t steady_us) {
+  const bool is_long = leaps_.lead_ms() > kShortLeadMsMax && logged_ != nullptr && logged_->ahead_since_ms();
+  if (is_long == has_long_lead_) { return; }
+  if (slow_from_) { slow_from_ = Stamp{.wall_ms = slowest(steady_us), .steady_us = steady_us}; }
+  has_long_lead_ = is_long;
 }
 
 void LogTime::observe(raft::NodeId peer, std::uint64_t wall_ms, std::uint64_t steady_us) {
@@ -153,8 +166,23 @@ std::optional<wire::TimeNote> LogTime::settlement() const {
   return wire::TimeNote{.lead_ms = std::max(leaps_.lead_ms(), seen_ms), .settles = true};
 }
 
+/// Log time that is ahead of the clocks has leapt, perhaps while a wrong clock was believed. What the log knows of that
+/// keeps a start from making it a new leap.
+std::optional<TimeLeap> LogTime::unexplained_lead() const {
+  const auto ahead_for_ms = leaps_.ahead_for_ms();
+  if (!ahead_for_ms) { return std::nullopt; }
+  TimeLeap lead{.ms = leaps_.lead_ms(), .ago_ms = *ahead_for_ms};
+  if (logged_ == nullptr) { return lead; }
+  lead.ms -= std::min(lead.ms, logged_->recent_ms(sampled_.clocks_ms));
+  if (const auto since_ms = logged_->ahead_since_ms()) {
+    lead.ago_ms = std::max(lead.ago_ms, sampled_.now_ms - std::min(sampled_.now_ms, *since_ms));
+  }
+  return lead.ms > kClockStepMsMax ? std::optional(lead) : std::nullopt;
+}
+
 std::vector<TimeLeap> LogTime::leaps() const {
   std::vector<TimeLeap> leaps = leaps_.all();
+  if (const auto lead = unexplained_lead()) { leaps.push_back(*lead); }
   if (logged_ == nullptr) { return leaps; }
   // A leap that the log does not have yet must not age those that it has.
   std::uint64_t now_ms = std::max(sampled_.now_ms, applied_.time_ms);
@@ -170,7 +198,8 @@ std::vector<TimeLeap> LogTime::leaps() const {
 }
 
 std::uint64_t LogTime::slowest(std::uint64_t steady_us) const {
-  return slow_from_ ? slow_from_->wall_ms + ((steady_us - slow_from_->steady_us) / kSlowMillisecondUs) : 0;
+  const std::uint64_t millisecond_us = has_long_lead_ ? kLongLeadMillisecondUs : kSlowMillisecondUs;
+  return slow_from_ ? slow_from_->wall_ms + ((steady_us - slow_from_->steady_us) / millisecond_us) : 0;
 }
 
 std::optional<std::uint64_t> LogTime::advanced(const Stamp& stamp, std::uint64_t steady_us) {

@@ -20,7 +20,8 @@ class LeapTable;
 
 /// Log time is the median of the members' wall clocks, each without its jumps. A peer's clock is known from its last
 /// message, and advanced from there by this node's steady clock. Log time never goes back: while it is ahead of that
-/// median, it runs at half speed.
+/// median, it runs at half speed. With a lead too long to be made up soon, it runs almost at full speed, so that limits
+/// of age count real time.
 class LogTime {
  public:
   explicit LogTime(std::uint64_t jump_hold_ms = kClockJumpHoldMs) : own_clock_(jump_hold_ms), leaps_(jump_hold_ms) {}
@@ -61,7 +62,9 @@ class LogTime {
   /// Empty unless the log has doubts, and both their grace and that of this node are over.
   [[nodiscard]] std::optional<wire::TimeNote> settlement() const;
 
-  // Both are as of the last watch().
+  // These are as of the last watch().
+  /// Whether log time is ahead of the clocks.
+  [[nodiscard]] bool is_ahead() const { return leaps_.ahead_for_ms().has_value(); }
   /// Those in the log, and those that only this node knows.
   [[nodiscard]] std::vector<TimeLeap> leaps() const;
   [[nodiscard]] const ClockStatus& status() const { return status_; }
@@ -80,6 +83,9 @@ class LogTime {
   };
 
   void sample(const Clock& clock);
+  void set_pace(std::uint64_t steady_us);
+  /// The part of the lead that no leap in the log explains; empty if there is none.
+  [[nodiscard]] std::optional<TimeLeap> unexplained_lead() const;
   /// The log time since then that this node has not seen pass; 0 if that is little, or no leader can note it.
   [[nodiscard]] std::uint64_t gap_since(const Anchor& anchor, const Clock& clock) const;
   [[nodiscard]] wire::TimeNote leap_since(const Anchor& anchor, const Clock& clock) const;
@@ -98,6 +104,7 @@ class LogTime {
   bool has_known_time_ = false;     ///< some clock has been set, since the start
   std::uint64_t latest_ms_ = 0;     ///< of all entries that this node has stamped or applied
   std::optional<Stamp> slow_from_;  ///< the last of these times that came from the clocks or from another leader
+  bool has_long_lead_ = false;      ///< decides the pace since then
   TimeLeaps leaps_;
   TimeLeaps::Sample sampled_;
   const LeapTable* logged_ = nullptr;

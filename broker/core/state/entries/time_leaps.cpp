@@ -40,11 +40,13 @@ std::vector<TimeLeap> TimeLeaps::all() const {
   std::vector<TimeLeap> leaps;
   leaps.reserve(seen_.size());
   for (const Seen& leap : seen_) { leaps.push_back({.ms = leap.ms, .ago_ms = now.uptime_ms - leap.uptime_ms}); }
-  // Log time that is ahead of the clocks has leapt, perhaps before this node started.
-  if (ahead_since_ms_) { leaps.push_back({.ms = lead_ms(), .ago_ms = now.uptime_ms - *ahead_since_ms_}); }
   // Nothing tells how far the clock of this start, or of an earlier one, has carried log time.
   if (grace_left_ms() > 0) { leaps.push_back({.ms = UINT64_MAX, .ago_ms = grace_ms_ - grace_left_ms()}); }
   return leaps;
+}
+
+std::optional<std::uint64_t> TimeLeaps::ahead_for_ms() const {
+  return last_ && ahead_since_ms_ ? std::optional(last_->uptime_ms - *ahead_since_ms_) : std::nullopt;
 }
 
 void TimeLeaps::logged_to(std::uint64_t time_ms) {

@@ -42,7 +42,10 @@ class TimeLeaps {
   void logged_to(std::uint64_t time_ms);
 
   // --- as of the last sample
+  /// Without the lead.
   [[nodiscard]] std::vector<TimeLeap> all() const;
+  /// For how long this node has found log time ahead of the clocks; empty if it is not.
+  [[nodiscard]] std::optional<std::uint64_t> ahead_for_ms() const;
   /// The sum of the leaps that have carried log time beyond this one.
   [[nodiscard]] std::uint64_t seen_after(std::uint64_t time_ms) const;
   /// By how much log time is ahead of the clocks.

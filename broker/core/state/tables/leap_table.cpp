@@ -9,9 +9,10 @@ namespace weir::broker {
 namespace {
 
 constexpr std::uint64_t kLagKey = 1;
+constexpr std::uint64_t kAheadKey = 2;
 
-[[nodiscard]] auto without_lag(const LeapTable::Rows& rows) {
-  return std::ranges::subrange(rows.upper_bound(kLagKey), rows.end());
+[[nodiscard]] auto without_markers(const LeapTable::Rows& rows) {
+  return std::ranges::subrange(rows.upper_bound(kAheadKey), rows.end());
 }
 
 }  // namespace
@@ -41,12 +42,25 @@ void LeapTable::apply(const wire::TimeNote& note, std::uint64_t from_ms, std::ui
   add(to_ms - leap_ms, {.ms = doubt_ms, .doubted_until_ms = note.doubted_until_ms});
   add(to_ms, {.ms = leap_ms});
   const bool states_lag = note.leap_ms == 0 && note.doubt_ms == 0 && !note.settles;
-  set_lag(states_lag ? note.lead_ms : lag_ms() - std::min(lag_ms(), leap_ms));
+  set_marker(kLagKey, states_lag ? note.lead_ms : lag_ms() - std::min(lag_ms(), leap_ms));
+  if (!note.settles) { set_marker(kAheadKey, note.is_ahead ? ahead_since_ms().value_or(to_ms) : 0); }
 }
 
-void LeapTable::set_lag(std::uint64_t ms) {
-  if (lag_ms() != 0) { erase(kLagKey); }
-  add(kLagKey, {.ms = ms});
+void LeapTable::set_marker(std::uint64_t key, std::uint64_t ms) {
+  if (find(key) != nullptr) { erase(key); }
+  add(key, {.ms = ms});
+}
+
+std::optional<std::uint64_t> LeapTable::ahead_since_ms() const {
+  const LeapRow* const row = find(kAheadKey);
+  return row == nullptr ? std::nullopt : std::optional(row->ms);
+}
+
+/// At half speed, the clocks catch up with a leap once they are as far beyond its end as it is long.
+std::uint64_t LeapTable::recent_ms(std::uint64_t clocks_ms) const {
+  std::uint64_t sum_ms = 0;
+  for (const auto& [to_ms, row] : without_markers(rows())) { sum_ms += to_ms + row.ms > clocks_ms ? row.ms : 0; }
+  return sum_ms;
 }
 
 std::uint64_t LeapTable::lag_ms() const {
@@ -78,18 +92,20 @@ std::vector<TimeLeap> LeapTable::as_of(std::uint64_t now_ms) const {
   std::vector<TimeLeap> leaps;
   leaps.reserve(rows().size());
   std::uint64_t later_ms = 0;
-  for (const auto& [to_ms, row] : std::views::reverse(without_lag(rows()))) {
+  for (const auto& [to_ms, row] : std::views::reverse(without_markers(rows()))) {
     leaps.push_back({.ms = row.ms, .ago_ms = now_ms - std::min(now_ms, to_ms + later_ms)});
     later_ms += row.ms;
   }
   return leaps;
 }
 
-/// Log time that is ahead runs at half speed, so a lead shrinks by as much as log time advances.
+/// Log time that is ahead runs at half speed, so a lead shrinks by as much as log time advances. Once it is
+/// noted as ahead, it may run faster, and the lead may hardly shrink.
 std::uint64_t LeapTable::lead_ms(std::uint64_t now_ms) const {
+  now_ms = std::min(now_ms, ahead_since_ms().value_or(now_ms));
   std::uint64_t lead_ms = 0;
   std::uint64_t at_ms = 0;
-  for (const auto& [to_ms, row] : without_lag(rows())) {
+  for (const auto& [to_ms, row] : without_markers(rows())) {
     lead_ms -= std::min(lead_ms, to_ms - row.ms - at_ms);
     lead_ms += row.ms;
     at_ms = to_ms;

@@ -22,7 +22,8 @@ struct LeapRow {
   std::uint64_t restore(ImageReader& image);
 };
 
-/// Holds at most kLeapsMax rows, which do not overlap. The lag is a row that ends before any log.
+/// Holds at most kLeapsMax rows, which do not overlap. The lag, and the beginning of a lead, are rows that end
+/// before any log.
 class LeapTable : public SavedTable<std::uint64_t, LeapRow> {
  public:
   /// The entry with this note has moved log time from `from_ms` to `to_ms`.
@@ -34,12 +35,16 @@ class LeapTable : public SavedTable<std::uint64_t, LeapRow> {
   [[nodiscard]] std::uint64_t lead_ms(std::uint64_t now_ms) const;
   /// By how much a leader has last found log time behind its clock. So much of the next gap is a leap.
   [[nodiscard]] std::uint64_t lag_ms() const;
+  /// The log time since which leaders have found it ahead of the clocks; empty if they have not.
+  [[nodiscard]] std::optional<std::uint64_t> ahead_since_ms() const;
+  /// The sum of the leaps that log time may still lead by, when the clocks show this.
+  [[nodiscard]] std::uint64_t recent_ms(std::uint64_t clocks_ms) const;
   /// When the doubts can be settled; empty if there are none.
   [[nodiscard]] std::optional<std::uint64_t> doubted_until_ms() const;
 
  private:
   void add(std::uint64_t to_ms, LeapRow row);
-  void set_lag(std::uint64_t ms);
+  void set_marker(std::uint64_t key, std::uint64_t ms);
   void settle(std::uint64_t lead_ms);
 };
 
