@@ -161,6 +161,18 @@ struct ExpectedEnd {
   friend bool operator==(const ExpectedEnd&, const ExpectedEnd&) = default;
 };
 
+/// The settings that a PUT resets without naming them. It is refused if that would keep events or ids for less long.
+struct OmittedSettings {
+  std::uint8_t slots = 0;  ///< a bit for each values::TopicSetting::slot
+  // --- the broker's retention, which apply does not know; 0 = no limit
+  std::uint64_t broker_age_ms = 0;
+  std::uint64_t broker_bytes = 0;
+  std::uint64_t broker_count = 0;
+  friend bool operator==(const OmittedSettings&, const OmittedSettings&) = default;
+
+  [[nodiscard]] bool has(const values::TopicSetting& row) const { return (slots & (1U << row.slot)) != 0; }
+};
+
 struct TopicChange {
   std::string topic;  ///< or a pattern with `*` or `**`, whose defaults are meant
   TopicAction action = TopicAction::put;
@@ -178,6 +190,7 @@ struct TopicChange {
   EventRemoval removal = {};
   std::optional<ExpectedEnd> expected = {};  ///< of If-Match; from Level::topic_conditions on, like the next
   bool must_exist = false;                   ///< `If-Match: *`, for an action that would create the topic
+  OmittedSettings omitted = {};              ///< of TopicAction::put, from Level::guarded_omissions on
   friend bool operator==(const TopicChange&, const TopicChange&) = default;
 
   [[nodiscard]] bool is_of_pattern() const { return topic.contains('*'); }

@@ -118,6 +118,9 @@ flatbuffers::Offset<fbs::TopicChange> encode_change(flatbuffers::FlatBufferBuild
   const Quota quota = change.quota.value_or(Quota{});
   const SettingSlots named = change.named();
   fbs::TopicChangeBuilder table(builder);
+  table.add_broker_count(change.omitted.broker_count);
+  table.add_broker_bytes(change.omitted.broker_bytes);
+  table.add_broker_age_ms(change.omitted.broker_age_ms);
   if (const auto& expected = change.expected) {
     if (expected->incarnation) { table.add_expected_incarnation(expected->incarnation->value); }
     table.add_expected_next(expected->next.value);
@@ -135,6 +138,7 @@ flatbuffers::Offset<fbs::TopicChange> encode_change(flatbuffers::FlatBufferBuild
   add_named(builder, named, SettingForm::whole);
   table.add_topic(topic);
   table.add_partitions(change.partitions);
+  table.add_omitted(change.omitted.slots);
   table.add_must_exist(change.must_exist);
   table.add_checks_keys(change.removal.checks_keys);
   table.add_tenant_level(quota.tenant_level);
@@ -166,6 +170,11 @@ TopicChange decode_change(const fbs::TopicChange& table, std::string_view topic,
     rules.number(std::max(*next, table.expected_incarnation().value_or(0)), "expectation: below 2^62");
   }
   change.must_exist = table.must_exist();
+  change.omitted = {.slots = table.omitted(),
+                    .broker_age_ms = table.broker_age_ms(),
+                    .broker_bytes = table.broker_bytes(),
+                    .broker_count = table.broker_count()};
+  rules.that(change.omitted.slots == 0 || change.action == TopicAction::put, "omitted settings: of a put alone");
   if (table.kafka_configs() != nullptr) { change.kafka_configs = decode_kafka_configs(table.kafka_configs(), rules); }
   const auto settings = change.settings.in_order();
   rules.that(table.action() >= fbs::TopicAction::put && table.action() <= fbs::TopicAction::remove_events,

@@ -53,7 +53,8 @@ struct TopicAnswer {
 
 /// Creates a topic. If it exists with other settings: errc::refused.
 [[nodiscard]] Result<TopicAnswer> create_topic(Client& client, std::string_view topic, const TopicSettings& settings);
-/// Replaces all settings: those not given become the default. Creates the topic if necessary.
+/// Replaces all settings: those not given become the default. If that would keep events or ids for less long, it is
+/// refused unless they are given as "default". Creates the topic if necessary.
 [[nodiscard]] Result<TopicAnswer> put_topic(Client& client, std::string_view topic, const TopicSettings& settings);
 /// Changes only the settings that are given.
 [[nodiscard]] Result<TopicAnswer> change_topic(Client& client, std::string_view topic, const TopicSettings& settings);
@@ -76,7 +77,7 @@ struct DefaultsAnswer {
 /// Sets defaults for all topics that match, present and future. If the pattern has other defaults: errc::refused.
 [[nodiscard]] Result<DefaultsAnswer> create_defaults(Client& client, std::string_view pattern,
                                                      const TopicSettings& settings);
-/// Replaces all defaults of the pattern, or creates them.
+/// Replaces all defaults of the pattern as put_topic() does, or creates them.
 [[nodiscard]] Result<DefaultsAnswer> put_defaults(Client& client, std::string_view pattern,
                                                   const TopicSettings& settings);
 /// Changes only the defaults that are given.

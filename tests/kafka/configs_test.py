@@ -99,6 +99,19 @@ class Configs(unittest.TestCase):
         described = self.connect().ask("DescribeConfigs", 0, resources=[{"name": "both", "keys": keys}])
         self.assertEqual(all_of("value", described), ["1048576", "7", "1000"])
 
+    def test_only_the_policy_that_deletes_lets_a_compacted_topic_inherit_retention(self):
+        http = self.cluster["n1"].client
+
+        def age(name):
+            return http.get(f"/v1/topics/aging/{name}").json()["in_force"]["retention"]["age"]
+
+        self.cluster.put_topic("aging/*", retention={"age": "1d"})
+        self.librdkafka.create("aging.both", 1, cleanup_policy="compact,delete")
+        self.cluster.put_topic("aging/keys", compact=True, retention={"bytes": "1GiB"})
+        edit = {"name": "aging.keys", "configs": [{"name": "segment.ms", "operation": 0, "value": "1000"}]}
+        self.assertEqual(errors(self.connect().ask("IncrementalAlterConfigs", resources=[edit])), set())
+        self.assertEqual([age("both"), age("keys")], ["1d", "off"])
+
     def test_a_standby_gets_the_configs_and_loses_them(self):
         standby = self.enterContext(KafkaCluster(1)).wait_for_leader()
         sites = ["--from", self.cluster["n1"].http_address, "--to", standby.http_address]

@@ -44,7 +44,7 @@ std::optional<TopicInfo> Listings::topic(std::string_view name) const {
   const auto known = state_.topics().find_live(name);
   if (!known) { return std::nullopt; }
   TopicInfo info = state_.topics().info(*known);
-  info.in_force = state_.topics()[*known].settings;
+  info.in_force = state_.topics().defaults().effective(name, info.settings, state_.kafka().notes.in_effect()->of(name));
   if (info.in_force.expire_ms) { info.in_force.expire_ms = state_.topics()[*known].expire_ms(); }
   info.delayed = state_.schedule().count_of(*known);
   info.kafka_configs = state_.kafka().notes.configs(name);

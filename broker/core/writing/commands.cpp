@@ -179,7 +179,7 @@ template <>
 struct Command<wire::TopicChange>
     : ListedIn<raft::Command::topic, wire::TopicEntry, &wire::TopicEntry::changes, wire::decode_topic> {
   /// Of the change and of each text in its settings, besides the texts themselves.
-  static constexpr std::size_t kFixedBytes = 128;
+  static constexpr std::size_t kFixedBytes = 256;
   static constexpr std::size_t kTextBytes = 16;
 
   static std::size_t size(const Request& change) {

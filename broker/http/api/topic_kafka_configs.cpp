@@ -14,9 +14,12 @@ namespace {
 /// As deep as the other settings may be.
 constexpr std::size_t kConfigsDepthMax = 3;
 
-constexpr std::array<std::string_view, 8> kConfigsWithEffect{
+constexpr std::array<std::string_view, 9> kConfigsWithEffect{
     kDeleteRetentionConfig, kMinLagConfig,          kMaxLagConfig,         kMessageBytesConfig,
-    kTimestampTypeConfig,   kTimestampBeforeConfig, kTimestampAfterConfig, kTimestampDifferenceConfig};
+    kTimestampTypeConfig,   kTimestampBeforeConfig, kTimestampAfterConfig, kTimestampDifferenceConfig,
+    kPolicyConfig};
+/// The setting `compact` says all that the other policies do.
+constexpr const char* kCompactAndDelete = "compact,delete";
 
 [[nodiscard]] bool config_has_effect(std::string_view name) {
   return std::ranges::find(kConfigsWithEffect, name) != kConfigsWithEffect.end();
@@ -35,6 +38,7 @@ constexpr std::array<std::string_view, 8> kConfigsWithEffect{
   add(kTimestampBeforeConfig, &KafkaConfigs::before_ms_max);
   add(kTimestampAfterConfig, &KafkaConfigs::after_ms_max);
   if (configs.has_append_time) { texts.push_back({kTimestampTypeConfig, "LogAppendTime"}); }
+  if (configs.compacts_and_deletes) { texts.push_back({kPolicyConfig, kCompactAndDelete}); }
   return texts;
 }
 
@@ -43,6 +47,10 @@ constexpr std::array<std::string_view, 8> kConfigsWithEffect{
     std::string known;
     for (const std::string_view name : kConfigsWithEffect) { known.append(known.empty() ? "" : ", ").append(name); }
     return std::unexpected("kafka_configs has no " + values::quoted(config.name) + "; it takes " + known);
+  }
+  if (config.name == kPolicyConfig) {
+    if (config.bytes == kCompactAndDelete) { return {}; }
+    return std::unexpected(config.name + " must be compact,delete here; for the other policies, set compact");
   }
   if (config.name == kTimestampTypeConfig) {
     if (config.bytes == "CreateTime" || config.bytes == "LogAppendTime") { return {}; }

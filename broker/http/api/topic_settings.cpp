@@ -127,7 +127,11 @@ SettingTaken take_setting(const SettingRow& row, std::string_view json, wire::To
 /// `group`: kRetentionGroup, or empty for the members of the body itself.
 SettingTaken take_member_of(std::string_view group, const JsonMember& member, wire::TopicChange& change) {
   if (group.empty() && member.name == "retention") {
-    if (json_kind(member.value) != JsonKind::object) { return refuse("retention must be a JSON object"); }
+    if (json_kind(member.value) == JsonKind::null) {
+      change.settings.age_ms = change.settings.bytes = change.settings.count = {};
+      return {};
+    }
+    if (json_kind(member.value) != JsonKind::object) { return refuse("retention must be a JSON object, or null"); }
     for (const JsonMember& limit : json_members(member.value)) {
       if (SettingTaken taken = take_member_of(kRetentionGroup, limit, change); !taken) { return taken; }
     }
@@ -184,6 +188,15 @@ std::expected<wire::TopicChange, Failure> parse_settings(std::string_view body, 
     if (auto taken = take_member_of("", member, change); !taken) { return std::unexpected(std::move(taken.error())); }
   }
   return change;
+}
+
+std::uint8_t omitted_slots(std::string_view body) {
+  const wire::SettingSlots named = parse_settings(body, wire::kKept).value().named();
+  unsigned slots = 0;
+  for (const SettingRow& row : values::kSlottedSettings) {
+    if (row.on_put == SettingRow::resets && named[row.slot] == wire::kKept) { slots |= 1U << row.slot; }
+  }
+  return static_cast<std::uint8_t>(slots);
 }
 
 wire::TopicChange change_of(wire::TopicChange change, std::string topic, wire::TopicAction action) {

@@ -120,7 +120,7 @@ R"json({
   "usage_from": {"name": "from", "in": "query", "description": "`next` of the page before.", "schema": {"type": "string"}, "example": "acme"},
   "match": {"name": "match", "in": "query", "required": true, "description": "The pattern of the topics to remove.", "schema": {"type": "string"}, "example": "jobs/**"},
   "removal_offset": {"name": "offset", "in": "query", "description": "Remove the event at this offset.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
-  "removal_partition": {"name": "partition", "in": "query", "description": "With `offset`: its partition.", "schema": {"type": "integer", "minimum": 0, "default": 0}, "example": 0},
+  "removal_partition": {"name": "partition", "in": "query", "description": "With `offset`: its partition. Required if the topic has several.", "schema": {"type": "integer", "minimum": 0}, "example": 0},
   "removal_key": {"name": "key", "in": "query", "description": "Remove the events of this key, oldest first: up to 1,000 of the next 100,000 events.", "schema": {"type": "string", "minLength": 1}, "example": "ann"},
   "removal_after": {"name": "after", "in": "query", "description": "With `key`: `next` of the step before.", "schema": {"type": "string"}, "example": "e22qpnbaw.0.1"},
   "removal_dry_run": {"name": "dry_run", "in": "query", "description": "Count the events and remove none.", "schema": {"type": "boolean", "default": false}, "example": true},

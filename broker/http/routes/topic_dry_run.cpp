@@ -174,7 +174,9 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
   const SettingsAfter settings_of = [&](const TopicInfo& topic) -> std::optional<wire::TopicSettings> {
     if (!asked.is_of_pattern() && asked.action == wire::TopicAction::remove) { return std::nullopt; }
     const bool keeps_own = asked.is_of_pattern() || asked.action == wire::TopicAction::create;
-    return defaults.in_force(topic.name, keeps_own ? topic.settings : asked.applied_to(topic.settings));
+    const KafkaConfigs configs = asked.kafka_configs && !keeps_own ? KafkaConfigs::of(*asked.kafka_configs)
+                                                                   : thread->kafka_configs()->of(topic.name);
+    return defaults.effective(topic.name, keeps_own ? topic.settings : asked.applied_to(topic.settings), configs);
   };
   co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted);
 }

@@ -29,12 +29,13 @@ std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& sende
   object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
   object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
   std::string own = with_partitions(settings_json(topic.settings, senders), topic);
-  own = with_kafka_configs(std::move(own), thread.kafka_configs()->of(topic.name));
+  const KafkaConfigs configs = thread.kafka_configs()->of(topic.name);
+  own = with_kafka_configs(std::move(own), configs);
   object.number("bytes", topic.bytes).raw("settings", own);
   // Senders' settings are repeated only where a pattern adds to them.
   const wire::SenderSettings all = defaults.in_force(topic.name, senders);
-  std::string in_force = in_force_json(defaults.in_force(topic.name, topic.settings), thread.limits().retention,
-                                       all == senders ? wire::SenderSettings{} : all);
+  std::string in_force = in_force_json(defaults.effective(topic.name, topic.settings, configs),
+                                       thread.limits().retention, all == senders ? wire::SenderSettings{} : all);
   object.raw("in_force", with_partitions(std::move(in_force), topic));
   object.text_or_null("kafka_name", kafka_name(topic.name).value_or(""));
   if (topic.is_closed) { object.raw("closed", "true"); }

@@ -277,6 +277,8 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   if (!conditioned) { co_return to_response(conditioned.error()); }
   const auto added = co_await add_kafka_configs(thread, request->body, asked, options->timeout_ms);
   if (!added) { co_return to_response(added.error()); }
+  const Decision guarded = co_await guard_omissions(thread, request->body, asked, *options);
+  if (!guarded) { co_return to_response(guarded.error()); }
   if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
   const auto settled = co_await settle_quota(connection, asked, options->timeout_ms);
   if (!settled) { co_return to_response(settled.error()); }
@@ -421,7 +423,7 @@ constexpr Operation kTopicPutOperation{
     .handle = topic_put_route,
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
-  "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match.",
+  "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match. If leaving a setting out would keep events or ids for less long, the response is 409; `null` resets it.",
   "parameters": ["timeout", "topic_dry_run", "topic_copy"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],

@@ -4,9 +4,11 @@
 #include <variant>
 #include <vector>
 
+#include "broker/core/state/query/omitted_settings.hpp"
 #include "broker/http/api/expectation.hpp"
 #include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_kafka_configs.hpp"
+#include "broker/http/api/topic_settings.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
 
@@ -48,6 +50,27 @@ boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shar
   if (asked.is_of_pattern()) { co_return std::unexpected(bad_request("only a topic has kafka_configs, no pattern")); }
   asked.kafka_configs = replace_kafka_configs(std::move(stored), configs);
   co_return std::expected<void, Failure>();
+}
+
+boost::asio::awaitable<Decision> guard_omissions(std::shared_ptr<NetThread> thread, std::string_view body,
+                                                 wire::TopicChange& asked, ChangeOptions options) {
+  const bool replaces = asked.action == wire::TopicAction::put;
+  const std::uint8_t slots = replaces ? omitted_slots(body) : 0;
+  if (slots == 0) { co_return Decision{}; }
+  const RetentionLimits broker = thread->limits().retention;
+  asked.omitted = {
+      .slots = slots, .broker_age_ms = broker.age_ms, .broker_bytes = broker.bytes, .broker_count = broker.count};
+  auto status = co_await thread->status();
+  if (status->level.in_force >= wire::Level::guarded_omissions && !options.is_dry_run) { co_return Decision{}; }
+  const auto passed = co_await pass_barrier(thread, options.timeout_ms);
+  if (!passed) { co_return passed; }
+  const auto topic = co_await thread->gateway().call(&Node::topic, asked.topic);
+  if (const auto refused = check_omissions(asked, thread->senders().defaults, topic)) {
+    co_return std::unexpected(failure_of(*refused, Retry::safe));
+  }
+  status = co_await thread->status();
+  if (status->level.in_force < wire::Level::guarded_omissions) { asked.omitted = {}; }
+  co_return Decision{};
 }
 
 boost::asio::awaitable<Decision> settle_quota(std::shared_ptr<Connection> connection, wire::TopicChange& asked,

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_dry_run.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker::http {
@@ -20,6 +21,11 @@ boost::asio::awaitable<Decision> add_condition(std::shared_ptr<NetThread> thread
 boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,
                                                                        std::string_view body, wire::TopicChange& asked,
                                                                        std::uint32_t timeout_ms);
+
+/// Adds to a PUT which settings `body` leaves out, so that apply checks them. For a dry run, and below the level for
+/// that, this node checks them itself. The caller awaits this, and keeps `body` and `asked`.
+boost::asio::awaitable<Decision> guard_omissions(std::shared_ptr<NetThread> thread, std::string_view body,
+                                                 wire::TopicChange& asked, ChangeOptions options);
 
 /// Only an admin may change a quota, or remove defaults that have one. A quota that the pattern has already is dropped
 /// from the change, which then needs neither that right nor a feature level. The caller keeps `asked`.

@@ -9,7 +9,6 @@
 
 namespace weir::broker::kafka {
 
-inline constexpr const char* kPolicyConfig = "cleanup.policy";
 inline constexpr const char* kRetentionMsConfig = "retention.ms";
 inline constexpr const char* kRetentionBytesConfig = "retention.bytes";
 inline constexpr const char* kMinReplicasConfig = "min.insync.replicas";

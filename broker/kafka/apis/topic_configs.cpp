@@ -38,9 +38,9 @@ struct Policy {
 /// A compacted topic without limits has either policy. Then it is the one that was set.
 [[nodiscard]] Policy policy_of(const TopicInfo& topic, const HttpLimits& limits) {
   if (topic.in_force.compact != true) { return {.deletes = true}; }
-  const Policy set = parse_policy(notes_of(topic)[kPolicyConfig]);
   return {.compacts = true,
-          .deletes = (set.compacts && set.deletes) || !limits_of(limits.retention, topic.in_force).none()};
+          .deletes = KafkaConfigs::of(topic.kafka_configs).compacts_and_deletes ||
+                     !limits_of(limits.retention, topic.in_force).none()};
 }
 
 [[nodiscard]] std::string limit_text(std::uint64_t limit) {
@@ -241,6 +241,8 @@ std::expected<ConfigChange, Refusal> change_configs(const TopicInfo& topic, cons
   // A topic that is compacted without saying so itself has that from the defaults of a pattern.
   if (concerns_settings) {
     change.settings = settings_of(topic.name, configs, topic.settings.compact ? Policy{.deletes = true} : before);
+  } else if (!KafkaConfigs::of(topic.kafka_configs).compacts_and_deletes) {
+    configs.erase(kPolicyConfig);  // it is only derived, and once stored, would let the topic inherit retention
   }
   for (auto& [name, value] : configs) { change.notes.configs.push_back({name, std::move(value)}); }
   return change;

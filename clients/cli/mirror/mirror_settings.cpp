@@ -126,11 +126,18 @@ client::Result<client::HttpResponse> put_copy(client::Client& target, std::strin
 
 client::Result<void> put_settings(client::Client& target, std::string_view name, boost::json::object settings) {
   using Row = values::TopicSetting;
-  // A PUT would leave these as they are if the source does not set them. Nothing resets the partitions.
+  // Only null resets for certain what the source does not set. Nothing resets the partitions.
   const Row::Scope other = client::is_pattern(name) ? Row::topic : Row::pattern;
   for (const Row& row : values::kTopicSettings) {
-    const bool stays = row.on_put == Row::stays && row.type != Row::partitions;
-    if (stays && row.scope != other) { settings.emplace(std::string(row.name), nullptr); }
+    if (row.type == Row::partitions || row.scope == other) { continue; }
+    const std::size_t dot = row.name.find('.');
+    if (dot == std::string_view::npos) {
+      settings.emplace(std::string(row.name), nullptr);
+    } else if (auto* const group = settings.emplace(std::string(row.name.substr(0, dot)), boost::json::object())
+                                       .first->value()
+                                       .if_object()) {
+      group->emplace(std::string(row.name.substr(dot + 1)), nullptr);
+    }
   }
   const auto put = [&] { return put_copy(target, name, settings); };
   auto response = put();

@@ -116,8 +116,9 @@ client::Error MirrorTarget::refusal_of_promoted() const {
 
 /// The broker's default retention must never remove the last checkpoint.
 client::Result<void> MirrorTarget::create_topic() {
-  const auto made =
-      client::put_topic(client_, topic_, {.age = "off", .bytes = "off", .count = kCheckpointsKept, .dedup = {}});
+  const auto made = client::put_topic(
+      client_, topic_,
+      {.age = "off", .bytes = "off", .count = kCheckpointsKept, .dedup = "default", .compact = "default"});
   if (!made) { return std::unexpected(made.error()); }
   if (auto kept = exempt_from_expiry(client_, topic_); !kept) { return kept; }
   // Not the next offset: a checkpoint that was stored since load() must fail the first batch.

@@ -18,7 +18,7 @@ LASTING = [f"t/{tenant}/{name}" for tenant in "ab" for name in range(3)]
 # Each cluster removes their events by itself, so they are not compared.
 FLEETING = {"short": {"retention": {"count": 1}}, "idle": {"expire": "1s"}}
 SETTINGS = [
-    {},
+    {"dedup": None, "compact": None},
     {"partitions": 2},
     {"partitions": 3, "compact": True},
     {"expire": "1h"},

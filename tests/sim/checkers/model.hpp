@@ -73,6 +73,7 @@ class Model {
 
   /// The limits of retention for topics without settings.
   void set_default_limits(const broker::RetentionLimits& limits) { default_limits_ = limits; }
+  [[nodiscard]] const broker::RetentionLimits& default_limits() const { return default_limits_; }
   void set_transaction_bytes(std::size_t bytes) { transactions_.set_whole_bytes(bytes); }
   void apply(const raft::Entry& entry);
   /// Compares a node's tables with the model's, if it has applied as much. Call it after each of the node's steps.

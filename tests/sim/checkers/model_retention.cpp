@@ -1,16 +1,42 @@
 // What RETAIN, TOPIC and PACK entries mean to the model. Members believe what a leader has worked out and put into an
 // entry, so the model checks that by its own events.
 #include <algorithm>
+#include <array>
 
 #include "broker/core/names/internal_topics.hpp"
 #include "tests/sim/checkers/model.hpp"
 
 namespace weir::sim {
+namespace {
+
+/// Whether a PUT would keep events or ids for less long by what it leaves out. Requires a topic that is not compacted,
+/// and matches no pattern.
+[[nodiscard]] bool omits_too_much(const wire::TopicChange& change, const wire::TopicSettings& before) {
+  using Kind = wire::Setting::Kind;
+  const std::array broker{change.omitted.broker_age_ms, change.omitted.broker_bytes, change.omitted.broker_count};
+  const auto is_omitted = [&change](std::size_t slot) { return (change.omitted.slots & (1U << slot)) != 0; };
+  std::array<std::uint64_t, 3> limits{};
+  for (std::size_t slot = 0; slot < limits.size(); ++slot) {
+    const wire::Setting was = before.in_order()[slot];
+    const wire::Setting named = change.settings.in_order()[slot];
+    limits[slot] = named.kind == Kind::unset ? broker[slot] : named.value;
+    const bool was_longer = was.kind == Kind::off || was.value > broker[slot];
+    if (is_omitted(slot) && broker[slot] != 0 && was_longer) { return true; }
+  }
+  if (!is_omitted(limits.size())) { return false; }
+  const bool ends_sooner = (limits[0] != 0 && limits[0] < before.dedup_ms.value) || limits[1] != 0 || limits[2] != 0;
+  return before.dedup_ms.kind == Kind::forever || (before.dedup_ms.kind == Kind::value && ends_sooner);
+}
+
+}  // namespace
 
 /// From this entry on, nothing below the floors is found, neither events nor their ids.
 void Model::apply(const wire::RetainEntry& entry) {
   if (entry.time_note) {
     if (level_ < wire::Level::guarded_rows) { verdict_.fail("a leap of log time is noted below its feature level"); }
+    if (entry.time_note->is_ahead && level_ < wire::Level::dated_lead) {
+      verdict_.fail("a lead of log time is noted below its feature level");
+    }
     ids_.note(*entry.time_note, std::max(time_ms_, entry.time_ms));
     return pass(entry.time_ms);
   }
@@ -99,8 +125,8 @@ void Model::check_floor_bytes(const Topic& topic, const wire::Floor& floor) {
 
 bool Model::is_beyond(const Topic& topic, const ModelEvent& event, std::uint64_t bytes,
                       const wire::TopicSettings& settings) const {
-  const auto in_force = [](const wire::Setting& own, std::uint64_t otherwise) {
-    return own.kind == wire::Setting::Kind::unset ? otherwise : own.value;
+  const auto in_force = [&settings](const wire::Setting& own, std::uint64_t otherwise) {
+    return own.kind == wire::Setting::Kind::unset && settings.compact != true ? otherwise : own.value;
   };
   const std::uint64_t age_ms = in_force(settings.age_ms, default_limits_.age_ms);
   const std::uint64_t bytes_max = in_force(settings.bytes, default_limits_.bytes);
@@ -154,6 +180,10 @@ void Model::apply(const wire::TopicEntry& entry) {
       withdraw(change);
     } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
+      if (change.omitted.slots != 0 && topics_.contains(change.topic) &&
+          omits_too_much(change, settings_of(change.topic).back())) {
+        continue;
+      }
       // Only an event brings an expired topic back with its own `expire`. A PUT creates it with the settings it names.
       const auto gone = topics_.find(change.topic);
       if (gone != topics_.end() && gone->second.is_removed) { gone->second.expire_ms.reset(); }

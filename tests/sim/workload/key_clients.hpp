@@ -20,10 +20,9 @@ namespace weir::sim {
 inline constexpr const char* kKeysPattern = "k/*";
 /// With removals, it has keys too, and only the Remover turns its compaction on.
 inline constexpr const char* kLateKeysTopic = "k/4";
-/// The model bounds the bytes below a floor, and in a compacted topic a leader only estimates them.
-inline constexpr wire::Setting kNoLimit{.kind = wire::Setting::Kind::off, .value = 0};
+/// Without limits, and it inherits none: the model bounds the bytes below a floor, which a leader only estimates here.
 inline constexpr wire::TopicSettings kCompacted{
-    .age_ms = kNoLimit, .bytes = kNoLimit, .count = kNoLimit, .dedup_ms = {}, .compact = true};
+    .age_ms = {}, .bytes = {}, .count = {}, .dedup_ms = {}, .compact = true};
 
 class KeyWriter {
  public:

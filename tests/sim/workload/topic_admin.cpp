@@ -38,8 +38,25 @@ wire::TopicChange TopicAdmin::draw_change() {
     if (world_.has_kafka && change.topic != kTopics.front() && world_.checkers->model.level() >= wire::Level::kafka) {
       change.partitions = static_cast<std::uint16_t>(dice_.between(0, kPartitionsDrawnMax));
     }
+    if (world_.checkers->model.level() >= wire::Level::guarded_omissions) {
+      change.omitted = draw_omitted(change.settings);
+    }
   }
   return change;
+}
+
+/// Of the settings that are not set, some are null, and the others left out.
+wire::OmittedSettings TopicAdmin::draw_omitted(const wire::TopicSettings& settings) {
+  unsigned slots = 0;
+  for (unsigned slot = 0; const wire::Setting& setting : settings.in_order()) {
+    if (setting == wire::Setting{} && dice_.chance(1, 2)) { slots |= 1U << slot; }
+    ++slot;
+  }
+  const broker::RetentionLimits& limits = world_.checkers->model.default_limits();
+  return {.slots = static_cast<std::uint8_t>(slots),
+          .broker_age_ms = limits.age_ms,
+          .broker_bytes = limits.bytes,
+          .broker_count = limits.count};
 }
 
 /// Below Level::packs a longer window brings ids back, which the model does not follow.

@@ -18,6 +18,7 @@ class TopicAdmin {
 
  private:
   [[nodiscard]] wire::TopicChange draw_change();
+  [[nodiscard]] wire::OmittedSettings draw_omitted(const wire::TopicSettings& settings);
   [[nodiscard]] wire::Setting draw_dedup(const std::string& topic);
   [[nodiscard]] wire::Setting draw_limit(std::uint32_t low, std::uint32_t high);
 

@@ -150,12 +150,12 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
   }
   if (asked.action == wire::TopicAction::erase_key) { return erase_key(scope(), asked); }
   if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked); }
+  if (auto refused = check_conditions(asked, *this)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
     tables_.senders.take(tables_.topics.defaults());
     return outcome;
   }
-  if (auto refused = check_condition(asked, version_of(*this, asked.topic))) { return *std::move(refused); }
   if (auto refused = refuse_senders(asked)) { return *std::move(refused); }
   const bool has_configs = asked.kafka_configs && asked.action != wire::TopicAction::remove;
   if (auto refused = has_configs ? tables_.kafka.notes.refuse(asked, tables_.topics) : std::nullopt) {

@@ -35,6 +35,14 @@ constexpr std::uint64_t kLeapLooksPerAge = 16;
   return stored ? stored->part.first_offset : offset;
 }
 
+/// Only a compacted topic can have fewer limits than its stored settings say.
+[[nodiscard]] RetentionLimits retention_of(const StateView& state, const Topic& topic, const RetentionLimits& broker) {
+  const RetentionLimits stored = limits_of(broker, topic.settings);
+  if (stored.none() || topic.settings.compact != true) { return stored; }
+  const KafkaConfigs& configs = state.kafka().notes.in_effect()->of(topic.name);
+  return limits_of(broker, state.topics().defaults().effective(topic.name, topic.own_settings(), configs));
+}
+
 }  // namespace
 
 void RetentionWatch::begin_anew() {
@@ -108,12 +116,12 @@ void RetentionWatch::keep_envelopes_from(std::string_view topic, Offset offset) 
 /// A short retention of the letters must not take it from its group either.
 RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
   const Topics& topics = state_.topics();
-  if (!is_internal(topics[topic].name)) { return limits_of(limits_, topics[topic].settings); }
+  if (!is_internal(topics[topic].name)) { return retention_of(state_, topics[topic], limits_); }
   const auto name = replayed_group(topics[topic].name);
   if (!name) { return {}; }
   const Group* const group = state_.groups().find(*name);
   const auto letters = group == nullptr ? std::nullopt : topics.find(group->dead_letters.topic);
-  const std::uint64_t letters_ms = letters ? limits_of(limits_, topics[*letters].settings).age_ms : limits_.age_ms;
+  const std::uint64_t letters_ms = letters ? retention_of(state_, topics[*letters], limits_).age_ms : limits_.age_ms;
   return {.age_ms = letters_ms == 0 || limits_.age_ms == 0 ? 0 : std::max(letters_ms, limits_.age_ms)};
 }
 

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "broker/core/state/query/omitted_settings.hpp"
 #include "broker/core/state/query/state_view.hpp"
 
 namespace weir::broker {
@@ -30,6 +31,11 @@ std::optional<wire::Refused> check_condition(const wire::TopicChange& asked, con
   if (asked.expected->next == found.next) { return std::nullopt; }
   return refused(kFailed, "has the next offset " + std::to_string(found.next.value) + ", not " +
                               std::to_string(asked.expected->next.value));
+}
+
+std::optional<wire::Refused> check_conditions(const wire::TopicChange& asked, const StateView& state) {
+  auto refused = asked.is_of_pattern() ? std::nullopt : check_condition(asked, version_of(state, asked.topic));
+  return refused ? refused : check_omissions(asked, state);
 }
 
 }  // namespace weir::broker

@@ -21,5 +21,7 @@ struct TopicVersion {
 
 [[nodiscard]] TopicVersion version_of(const StateView& state, std::string_view topic);
 [[nodiscard]] std::optional<wire::Refused> check_condition(const wire::TopicChange& asked, const TopicVersion& found);
+/// That, and check_omissions().
+[[nodiscard]] std::optional<wire::Refused> check_conditions(const wire::TopicChange& asked, const StateView& state);
 
 }  // namespace weir::broker

@@ -44,13 +44,15 @@ KafkaConfigs KafkaConfigs::of(std::span<const wire::NamedBytes> texts) {
     const std::uint64_t own = number(name, 0).value_or(kNumberLimit);
     return own < kNumberLimit ? own : number(kTimestampDifferenceConfig, 0).value_or(kNumberLimit);
   };
+  const std::string_view policy = stored_config(texts, kPolicyConfig);
   return {.tombstones_ms = number(kDeleteRetentionConfig, 0),
           .min_lag_ms = number(kMinLagConfig, 0).value_or(0),
           .max_lag_ms = number(kMaxLagConfig, 1).value_or(kNumberLimit),
           .batch_bytes_max = number(kMessageBytesConfig, 0).value_or(kNumberLimit),
           .before_ms_max = side(kTimestampBeforeConfig),
           .after_ms_max = side(kTimestampAfterConfig),
-          .has_append_time = stored_config(texts, kTimestampTypeConfig) == "LogAppendTime"};
+          .has_append_time = stored_config(texts, kTimestampTypeConfig) == "LogAppendTime",
+          .compacts_and_deletes = policy.contains("compact") && policy.contains("delete")};
 }
 
 const KafkaConfigs& KafkaConfigTable::of(std::string_view partition) const {

@@ -1,5 +1,5 @@
 // Those of Kafka's topic configs that have an effect and are no settings of weir (docs/design/kafka.md#configs). They
-// are derived from the stored texts, and apply never asks them. Values only: no thread rule.
+// are derived from the stored texts, and apply asks only for the policy. Values only: no thread rule.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@
 
 namespace weir::broker {
 
+inline constexpr const char* kPolicyConfig = "cleanup.policy";
 inline constexpr const char* kDeleteRetentionConfig = "delete.retention.ms";
 inline constexpr const char* kMinLagConfig = "min.compaction.lag.ms";
 inline constexpr const char* kMaxLagConfig = "max.compaction.lag.ms";
@@ -40,6 +41,8 @@ struct KafkaConfigs {
   std::uint64_t before_ms_max = kNumberLimit;  ///< how far a timestamp may lie from the broker's clock
   std::uint64_t after_ms_max = kNumberLimit;
   bool has_append_time = false;
+  // --- for retention
+  bool compacts_and_deletes = false;  ///< the policy `compact,delete`
   friend bool operator==(const KafkaConfigs&, const KafkaConfigs&) = default;
 
   /// Earlier releases have stored any text. An invalid one counts as not set.

@@ -21,17 +21,6 @@ namespace {
   return {std::move(ranks), row.pattern.text()};
 }
 
-[[nodiscard]] wire::TopicSettings filled(const wire::TopicSettings& own, const wire::TopicSettings& defaults) {
-  wire::SettingSlots all = own.all();
-  const wire::SettingSlots given = defaults.all();
-  for (const auto& row : values::kSlottedSettings) {
-    if (row.scope == values::TopicSetting::inherited && all[row.slot] == wire::Setting{}) {
-      all[row.slot] = given[row.slot];
-    }
-  }
-  return wire::TopicSettings::of(all);
-}
-
 /// A bit in the saved size of a pattern.
 constexpr unsigned kPatternHasQuota = 0x8000;
 
@@ -59,15 +48,21 @@ const Defaults::Row* Defaults::find(std::string_view pattern) const {
   return row == rows_->end() ? nullptr : &*row;
 }
 
-wire::TopicSettings Defaults::in_force(std::string_view topic, const wire::TopicSettings& own) const {
-  wire::TopicSettings settings = own;
+SettingLayers Defaults::layers(std::string_view topic, const wire::TopicSettings& own) const {
+  SettingLayers found{own};
   for (const Row& row : *rows_) {
-    if (!is_internal(topic) && row.pattern.matches(topic)) { settings = filled(settings, row.settings); }
+    if (!is_internal(topic) && row.pattern.matches(topic)) { found.push_back(row.settings); }
   }
-  if (settings.compact == true && settings.dedup_ms == wire::Setting{}) {
-    settings.dedup_ms = {.kind = wire::Setting::Kind::value, .value = kCompactedDedupMs};
-  }
-  return settings;
+  return found;
+}
+
+wire::TopicSettings Defaults::in_force(std::string_view topic, const wire::TopicSettings& own) const {
+  return merged_settings(layers(topic, own));
+}
+
+wire::TopicSettings Defaults::effective(std::string_view topic, const wire::TopicSettings& own,
+                                        const KafkaConfigs& configs) const {
+  return effective_settings(layers(topic, own), configs);
 }
 
 wire::SenderSettings Defaults::in_force(std::string_view topic, wire::SenderSettings own) const {

@@ -11,6 +11,7 @@
 
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/saving/state_image.hpp"
+#include "broker/core/state/tables/topics/inheritance.hpp"
 #include "wire/outcome.hpp"
 #include "wire/topic.hpp"
 
@@ -18,9 +19,6 @@ namespace weir::broker {
 
 /// Each new topic is compared with all patterns.
 inline constexpr std::size_t kDefaultsMax = 256;
-/// How long a compacted topic remembers ids unless it says otherwise. Its offsets are retained for ever, and so would
-/// be the ids of all events that were replaced.
-inline constexpr std::uint64_t kCompactedDedupMs = std::uint64_t{60} * 60 * 1000;
 
 class Defaults {
  public:
@@ -47,6 +45,10 @@ class Defaults {
   // --- A topic's settings in force: each that it does not set itself comes from the first pattern that does.
   [[nodiscard]] wire::TopicSettings in_force(std::string_view topic, const wire::TopicSettings& own) const;
   [[nodiscard]] wire::SenderSettings in_force(std::string_view topic, wire::SenderSettings own) const;
+  /// effective_settings(), which also say what retention a compacted topic has.
+  [[nodiscard]] wire::TopicSettings effective(std::string_view topic, const wire::TopicSettings& own,
+                                              const KafkaConfigs& configs) const;
+  [[nodiscard]] SettingLayers layers(std::string_view topic, const wire::TopicSettings& own) const;
 
   /// Does what a TOPIC entry asks of a pattern.
   wire::Outcome change(const wire::TopicChange& asked);
