@@ -1,11 +1,11 @@
-find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
+find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json)
 find_package(OpenSSL REQUIRED)
 
 file(GLOB cpp_sources CONFIGURE_DEPENDS cpp/*.cpp)
 add_library(weir_client STATIC ${cpp_sources})
 weir_compile_in_groups(weir_client)
 target_link_libraries(weir_client PUBLIC weir_options weir_values
-                                  PRIVATE weir_client_codec weir_tls weir_asio Boost::json Boost::url)
+                                  PRIVATE weir_client_codec weir_tls weir_asio Boost::json)
 
 # weir::client, for programs of others (packaging/README.md): one library that holds all it needs of weir. It asks for no
 # warnings and no headers of Boost. Those of weir come after the program's own, so that no name of theirs is hidden.

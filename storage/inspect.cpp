@@ -17,18 +17,13 @@
 #include "storage/log/log_recovery.hpp"
 #include "storage/packs/pack_files.hpp"
 #include "storage/schema.hpp"
+#include "values/hex.hpp"
 
 namespace weir::storage {
 namespace {
 
+using values::hex;
 using Done = std::expected<void, Error>;
-
-std::string hex(std::uint64_t value) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (unsigned shift = 64; shift > 0; shift -= 4) { text += kDigits[(value >> (shift - 4)) & 0xfU]; }
-  return text;
-}
 
 std::string text_of(raft::Index index) {
   return std::to_string(index.value);

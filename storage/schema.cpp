@@ -7,6 +7,7 @@
 
 #include "raft/check.hpp"
 #include "storage/row_format.hpp"
+#include "values/hex.hpp"
 
 namespace weir::storage {
 namespace {
@@ -143,10 +144,7 @@ raft::Index index_of_key(std::string_view key) {
 }
 
 std::string segment_file_name(const SegmentRecord& record) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string name = "segment-" + digits_of(record.first_index) + "-";
-  for (unsigned shift = 64; shift > 0; shift -= 4) { name += kDigits[(record.segment_id >> (shift - 4)) & 0xfU]; }
-  return name + ".mdb";
+  return "segment-" + digits_of(record.first_index) + "-" + values::hex(record.segment_id) + ".mdb";
 }
 
 std::string segment_file_name_of_version_1(raft::Index first_index) {

@@ -5,8 +5,8 @@
 #include <openssl/params.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -17,6 +17,7 @@
 #include <system_error>
 
 #include "values/base64.hpp"
+#include "values/hex.hpp"
 #include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
@@ -55,31 +56,10 @@ MemberSecret::Key derive(std::string secret, std::string purpose) {
   return key;
 }
 
-bool is_hex_digit(char c) {
-  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
-std::string bytes_of_hex(std::string_view digits) {
-  std::string bytes;
-  for (std::size_t i = 0; i + 1 < digits.size(); i += 2) {
-    std::uint8_t byte = 0;
-    std::from_chars(digits.data() + i, digits.data() + i + 2, byte, 16);
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 /// Random base64 of this length never consists of hexadecimal digits alone.
 std::optional<std::string> decode_secret(std::string_view written) {
-  if (std::ranges::all_of(written, is_hex_digit)) {
-    return written.size() % 2 == 0 ? std::optional(bytes_of_hex(written)) : std::nullopt;
-  }
-  // Base64 comes with either alphabet, and with or without padding.
-  std::string text(written.substr(0, written.find_last_not_of('=') + 1));
-  std::ranges::replace(text, '-', '+');
-  std::ranges::replace(text, '_', '/');
-  text.append((4 - text.size() % 4) % 4, '=');
-  return values::decode_base64(text, values::SpareBits::ignored);
+  const bool is_hex = std::ranges::all_of(written, [](unsigned char c) { return std::isxdigit(c) != 0; });
+  return is_hex ? values::decode_hex(written) : values::decode_any_base64(written);
 }
 
 std::expected<std::string, values::InputError> read_secret_text(const std::string& path) {
@@ -93,21 +73,16 @@ std::expected<std::string, values::InputError> read_secret_text(const std::strin
   if (!file.is_open() || file.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(file.gcount()));
   if (text.size() > kSecretFileBytesMax) { return std::unexpected(path + " is too large to be the file of a secret"); }
-  if (const std::string why = values::foreign_encoding(text); !why.empty()) {
-    return std::unexpected(path + ": " + why);
-  }
-  return text.substr(values::mark_size(text));
+  const auto utf8 = values::as_utf8(text);
+  if (!utf8) { return std::unexpected(path + ": " + utf8.error()); }
+  return std::string(*utf8);
 }
 
 }  // namespace
 
 MemberSecret::MemberSecret(std::string bytes) : bytes_(std::move(bytes)) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   const Key digest = derive(bytes_, "weir member secret id");
-  for (const std::uint8_t byte : digest | std::views::take(kIdBytes)) {
-    id_ += kDigits[byte >> 4U];
-    id_ += kDigits[byte & 0x0FU];
-  }
+  id_ = values::encode_hex({reinterpret_cast<const char*>(digest.data()), kIdBytes});
 }
 
 MemberSecret::Key MemberSecret::key(const std::string& caller, const std::string& callee) const {
@@ -123,12 +98,13 @@ std::expected<std::vector<MemberSecret>, values::InputError> read_member_secrets
   for (const auto part : std::views::split(std::string_view(*text), '\n')) {
     const std::string_view line(part.begin(), part.end());
     const std::string place = path + " line " + std::to_string(++number);
-    const std::string_view written = values::bare(line.substr(0, line.find('#')));
-    if (written.empty()) { continue; }
+    const auto written = values::trim_checked(line.substr(0, line.find('#')));
+    if (!written) { return std::unexpected(place + ": " + written.error()); }
+    if (written->empty()) { continue; }
     if (secrets.size() == kSecretsMax) {
       return std::unexpected(place + " is one secret too many; two are valid at once, while one replaces the other");
     }
-    auto bytes = decode_secret(written);
+    auto bytes = decode_secret(*written);
     if (!bytes) { return std::unexpected(place + " is neither base64 nor hexadecimal digits" + kMakeOne); }
     if (bytes->size() < kSecretBytesMin) {
       return std::unexpected(place + " holds " + std::to_string(bytes->size()) +

@@ -29,7 +29,7 @@ class MemberSecret {
 };
 
 /// Reads one secret, or the two that are valid while one is exchanged for the other: a line each, at least 32 bytes as
-/// base64 or hexadecimal digits. Blank lines, quotes, a byte order mark and what follows a `#` are ignored. The error
+/// base64 or hexadecimal digits. Blank lines, a byte order mark and what follows a `#` are ignored. The error
 /// never repeats what the file says.
 [[nodiscard]] std::expected<std::vector<MemberSecret>, values::InputError> read_member_secrets(const std::string& path);
 

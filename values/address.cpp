@@ -86,7 +86,7 @@ std::expected<std::string, std::string_view> web_origin(std::string_view scheme,
 }  // namespace
 
 std::expected<Address, std::string> parse_address(std::string_view text) {
-  std::string_view rest = bare(text);
+  std::string_view rest = trim(text);
   std::string error = quoted(text) + " is not HOST:PORT, such as 127.0.0.1:7400 or [::1]:7400";
   if (lower(rest.substr(0, 8)) == "https://") { return std::unexpected(error + "; brokers speak http, not https"); }
   if (lower(rest.substr(0, 7)) == "http://") { rest.remove_prefix(7); }
@@ -119,7 +119,7 @@ std::expected<std::string, std::string> parse_origin(std::string_view text) {
     return std::unexpected(quoted(text) + " is not the origin of a web page: " + std::string(why) +
                            "; write it like https://example.org or http://localhost:3000");
   };
-  const std::string origin = lower(bare(text));
+  const std::string origin = lower(trim(text));
   // Pages without an origin of their own send null.
   if (origin == "*" || origin == "null") { return std::string(origin); }
   const std::size_t scheme_end = origin.find("://");

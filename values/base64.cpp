@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -49,6 +50,28 @@ std::optional<std::string> decode_base64(std::string_view text, SpareBits spare_
   if (spare_bits == SpareBits::zero && bytes.find_first_not_of('\0', end) != std::string::npos) { return std::nullopt; }
   bytes.resize(end);
   return bytes;
+}
+
+std::string encode_base64url(std::string_view bytes) {
+  std::string text;
+  append_base64(text, bytes);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
+  std::erase(text, '=');
+  return text;
+}
+
+std::optional<std::string> decode_base64url(std::string_view text) {
+  if (text.find_first_of("+/=") != std::string_view::npos) { return std::nullopt; }
+  return decode_any_base64(text, SpareBits::zero);
+}
+
+std::optional<std::string> decode_any_base64(std::string_view text, SpareBits spare_bits) {
+  std::string padded(text.substr(0, text.find_last_not_of('=') + 1));
+  std::ranges::replace(padded, '-', '+');
+  std::ranges::replace(padded, '_', '/');
+  padded.append((4 - (padded.size() % 4)) % 4, '=');
+  return decode_base64(padded, spare_bits);
 }
 
 }  // namespace weir::values

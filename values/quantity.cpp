@@ -47,49 +47,17 @@ std::optional<std::uint64_t> take_digits(std::string_view& text) {
   return value;
 }
 
-/// `1.500` is one and a half in some countries and 1500 in others.
-bool may_be_thousands(const Amount& amount) {
-  return amount.part_of == 1'000 && amount.whole > 0 && amount.whole < 1'000;
-}
-
-/// Takes an exponent such as `e9` or `E+09` off the front and returns its power of ten; 1 if there is none. Programs
-/// print large numbers so.
-std::optional<std::uint64_t> take_power(std::string_view& text) {
-  constexpr std::uint64_t kExponentMax = 15;
-  if (!text.starts_with('e') && !text.starts_with('E')) { return 1; }
-  text.remove_prefix(text.substr(1).starts_with('+') ? 2 : 1);
-  const auto exponent = take_digits(text);
-  if (!exponent || *exponent > kExponentMax) { return std::nullopt; }
-  std::uint64_t power = 1;
-  for (std::uint64_t i = 0; i < *exponent; ++i) { power *= 10; }
-  return power;
-}
-
-/// Takes `.25` off the front, if it is there. Returns false if it is not a fraction, or if it may be thousands.
-bool take_part(std::string_view& text, Amount& amount) {
-  constexpr std::size_t kDigitsMax = 9;
-  if (!text.starts_with('.')) { return true; }
-  text.remove_prefix(1);
-  const std::size_t before = text.size();
-  const auto part = take_digits(text);
-  const std::size_t digits = before - text.size();
-  if (!part || digits > kDigitsMax) { return false; }
-  amount.part = *part;
-  for (std::size_t i = 0; i < digits; ++i) { amount.part_of *= 10; }
-  return !may_be_thousands(amount);
-}
-
-/// Takes a number off the front of `text`.
+/// Takes a number with up to two decimals off the front of `text`. With three, some would mean thousands.
 std::optional<Amount> take_amount(std::string_view& text) {
   const auto whole = take_digits(text);
   if (!whole) { return std::nullopt; }
-  Amount amount{.whole = *whole};
-  const auto power = take_part(text, amount) ? take_power(text) : std::nullopt;
-  if (!power || __builtin_mul_overflow(amount.whole, *power, &amount.whole) ||
-      __builtin_mul_overflow(amount.part, *power, &amount.part)) {
-    return std::nullopt;
-  }
-  return amount;
+  if (!text.starts_with('.')) { return Amount{.whole = *whole}; }
+  text.remove_prefix(1);
+  const std::size_t before = text.size();
+  const auto part = take_digits(text);
+  const std::size_t decimals = before - text.size();
+  if (!part || decimals > 2) { return std::nullopt; }
+  return Amount{.whole = *whole, .part = *part, .part_of = decimals == 1 ? 10U : 100U};
 }
 
 /// Returns nothing if the result is not whole or exceeds 64 bits.
@@ -109,7 +77,7 @@ std::string_view take_letters(std::string_view& text) {
   const auto end = std::ranges::find_if_not(text, is_letter);
   const auto size = static_cast<std::size_t>(end - text.begin());
   const std::string_view letters = text.substr(0, size);
-  text = bare(text.substr(size));
+  text = trim(text.substr(size));
   return letters;
 }
 
@@ -140,33 +108,27 @@ std::optional<std::uint64_t> size_unit(std::string_view letters) {
 }
 
 std::optional<std::uint64_t> read_size(std::string_view text) {
-  text = bare(text);
+  text = trim(text);
   const auto amount = take_amount(text);
   if (!amount) { return std::nullopt; }
-  text = bare(text);
+  text = trim(text);
   const auto unit = size_unit(take_letters(text));
   return unit && text.empty() ? times(*amount, *unit) : std::nullopt;
 }
 
 /// Reads a whole number, also in the form that programs write for floating point: `1000.0`.
 std::optional<std::uint64_t> read_whole(std::string_view text) {
-  text = bare(text);
+  text = trim(text);
   const auto amount = take_amount(text);
   return amount && text.empty() ? times(*amount, 1) : std::nullopt;
 }
 
-/// Whether the number's point or comma separates thousands in one country and a fraction in another.
-bool is_ambiguous(std::string_view text) {
-  text = bare(text);
-  if (!take_digits(text) || text.empty()) { return false; }
-  const std::size_t digits = std::min(text.find_first_not_of("0123456789", 1), text.size()) - 1;
-  return text.front() == ',' || (text.front() == '.' && digits == 3);
-}
-
 /// Returns an error such as "a size …, not '1.500GB'".
 std::unexpected<std::string> refused(const std::string& what, std::string_view text) {
+  std::string_view rest = trim(text);
+  const bool has_notation = take_digits(rest) && rest.find_first_of(".,eE") == 0;
   return std::unexpected(what + ", not " + quoted(text) +
-                         (is_ambiguous(text) ? ": it may mean thousands or a fraction; write 1500 or 1.5" : ""));
+                         (has_notation ? "; a number has no exponent or separator, and at most two decimals" : ""));
 }
 
 std::string show(std::uint64_t value, std::span<const Unit> units, std::string_view otherwise) {
@@ -193,10 +155,10 @@ std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std:
 std::optional<std::uint64_t> parse_span_ms(std::string_view text) {
   std::uint64_t total = 0;
   std::uint64_t smaller_than = kSpanEnd;
-  text = bare(text);
+  text = trim(text);
   do {
     const auto amount = take_amount(text);
-    text = bare(text);
+    text = trim(text);
     const auto unit = amount ? span_unit(take_letters(text)) : std::nullopt;
     const auto value = unit && *unit < smaller_than ? times(*amount, *unit) : std::nullopt;
     if (!value || *value >= kSpanEnd - total) { return std::nullopt; }

@@ -12,7 +12,7 @@ constexpr std::string_view kPerSecond = "/s";
 
 /// Empty if the unit is missing.
 std::string_view amount_per_second(std::string_view text) {
-  text = bare(text);
+  text = trim(text);
   return text.substr(0, text.ends_with(kPerSecond) ? text.size() - kPerSecond.size() : 0);
 }
 

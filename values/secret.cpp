@@ -11,6 +11,8 @@
 #include <system_error>
 
 #include "values/base64.hpp"
+#include "values/hex.hpp"
+#include "values/typed.hpp"
 
 namespace weir::values {
 namespace {
@@ -104,13 +106,7 @@ Digest sha256(std::string_view text) {
 }
 
 std::string to_text(const Digest& digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (const std::uint8_t byte : digest) {
-    text += kDigits[byte >> 4U];
-    text += kDigits[byte & 0x0FU];
-  }
-  return text;
+  return encode_hex({reinterpret_cast<const char*>(digest.data()), digest.size()});
 }
 
 std::expected<std::string, std::string> random_secret() {
@@ -118,12 +114,7 @@ std::expected<std::string, std::string> random_secret() {
   if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) != 1) {
     return std::unexpected("this machine has no random bytes for a secret");
   }
-  std::string text;
-  append_base64(text, bytes);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  text.resize(text.find('='));
-  return text;
+  return encode_base64url(bytes);
 }
 
 bool is_open_to_others(const std::string& file) {
@@ -138,7 +129,9 @@ std::string shown_file_name(const std::string& name) {
   const fs::path directory = fs::path(name).parent_path();
   const bool is_name = is_plain_file_name(name) || fs::exists(fs::symlink_status(name, unknown)) ||
                        (directory.has_relative_path() && fs::is_directory(directory, unknown));
-  return is_name ? name : "<hidden: may be a secret>";
+  if (is_name) { return name; }
+  const auto plain = trim_checked(name);
+  return "<hidden: may be a secret>" + (plain ? "" : " (" + plain.error() + ")");
 }
 
 InputError unreadable_file(const std::string& name, int error) {

@@ -13,7 +13,7 @@ std::optional<Given> first_given(const Candidates& candidates, const Environment
   if (candidates.flag_value) { return Given{*candidates.flag_value, "flag --" + std::string(candidates.flag)}; }
   for (const std::string& name : candidates.variables) {
     auto value = environment ? environment(name) : std::nullopt;
-    if (value && !bare(*value).empty()) { return Given{std::move(*value), "environment " + name}; }
+    if (value && !trim(*value).empty()) { return Given{std::move(*value), "environment " + name}; }
   }
   return candidates.in_file;
 }

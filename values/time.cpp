@@ -25,9 +25,9 @@ bool take_one_of(std::string_view& text, std::string_view characters) {
   return true;
 }
 
-/// Takes `.123456` off the front, if it is there, as milliseconds. Some locales write a comma.
+/// Takes `.123456` off the front, if it is there, as milliseconds.
 std::optional<unsigned> take_fraction(std::string_view& text) {
-  if (!take_one_of(text, ".,")) { return 0; }
+  if (!take_one_of(text, ".")) { return 0; }
   const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
   if (digits == 0) { return std::nullopt; }
   unsigned ms = 0;
@@ -36,16 +36,11 @@ std::optional<unsigned> take_fraction(std::string_view& text) {
   return ms;
 }
 
-/// Reads `Z`, ` UTC`, `+01:00`, `+0100` or `+01`, up to the end of `text`, as minutes ahead of UTC.
+/// Reads `Z`, `+01:00`, `+0100` or `+01`, up to the end of `text`, as minutes ahead of UTC.
 std::optional<int> take_zone(std::string_view text) {
-  // RFC 9557, as Java and JavaScript print it: +01:00[Europe/Berlin]. The offset decides.
-  if (text.ends_with(']')) { text = text.substr(0, text.find('[')); }
-  const std::string name = word(text);
-  if (name == "z" || name == "utc" || name == "gmt") { return 0; }
-  const bool is_blank = text.starts_with(' ') && text.size() > 1;
-  if (is_blank && !(text[1] >= '0' && text[1] <= '9')) { text.remove_prefix(1); }
+  if (text == "Z" || text == "z") { return 0; }
   const int sign = text.starts_with('-') ? -1 : 1;
-  if (!take_one_of(text, "+- ")) { return std::nullopt; }
+  if (!take_one_of(text, "+-")) { return std::nullopt; }
   const auto hours = take(text, 2);
   if (hours && text.empty()) {
     return *hours <= 23 ? std::optional(sign * static_cast<int>(*hours * 60)) : std::nullopt;
@@ -82,7 +77,7 @@ std::optional<std::chrono::milliseconds> take_clock(std::string_view& text) {
 }  // namespace
 
 std::optional<std::uint64_t> parse_time(std::string_view text) {
-  text = bare(text);
+  text = trim(text);
   const auto date = take_date(text);
   if (!date) { return std::nullopt; }
   std::chrono::milliseconds time = date->time_since_epoch();
@@ -97,19 +92,8 @@ std::optional<std::uint64_t> parse_time(std::string_view text) {
 }
 
 std::string quoted_time(std::string_view text) {
-  const bool lacks_zone = parse_time(std::string(bare(text)) + "Z").has_value();
+  const bool lacks_zone = parse_time(std::string(trim(text)) + "Z").has_value();
   return quoted(text) + (lacks_zone ? ": the time zone is missing; for UTC, add Z" : "");
-}
-
-std::optional<std::uint64_t> as_epoch_ms(std::uint64_t number) {
-  constexpr std::uint64_t kFirst = 978'307'200'000;  // 2001
-  constexpr std::uint64_t kEnd = 4'102'444'800'000;  // 2100
-  const auto falls_into = [](std::uint64_t ms) { return ms >= kFirst && ms < kEnd; };
-  if (number < kEnd && falls_into(number * 1'000)) { return number * 1'000; }
-  for (const std::uint64_t unit : {1ULL, 1'000ULL, 1'000'000ULL}) {
-    if (falls_into(number / unit)) { return number / unit; }
-  }
-  return std::nullopt;
 }
 
 }  // namespace weir::values

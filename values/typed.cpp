@@ -2,52 +2,56 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/replace.hpp>
 
 namespace weir::values {
 namespace {
 
-/// Blanks, line ends, no-break spaces, the zero-width space, and the byte order mark.
-constexpr std::array<std::string_view, 10> kBlanks{" ",  "\t",       "\r",           "\n",           "\v",
-                                                   "\f", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b", "\xef\xbb\xbf"};
+struct Invisible {
+  std::string_view bytes;
+  std::string_view name;
+};
+constexpr auto kInvisibles = std::to_array<Invisible>({{"\v", "<U+000B>"},
+                                                       {"\f", "<U+000C>"},
+                                                       {"\xc2\xa0", "<U+00A0>"},
+                                                       {"\xe2\x80\x8b", "<U+200B>"},
+                                                       {"\xe2\x80\xaf", "<U+202F>"},
+                                                       {"\xef\xbb\xbf", "<U+FEFF>"}});
 
 /// Values are a word or two. Anything longer would hide the message.
 constexpr std::size_t kShownBytesMax = 80;
 
-std::string_view without_blanks(std::string_view text) {
-  const auto strip = [&text](std::string_view blank) {
-    const bool before = text.starts_with(blank);
-    if (before) { text.remove_prefix(blank.size()); }
-    const bool after = text.ends_with(blank);
-    if (after) { text.remove_suffix(blank.size()); }
-    return before || after;
-  };
-  while (std::ranges::any_of(kBlanks, strip)) {}
+}  // namespace
+
+std::expected<std::string_view, std::string> trim_checked(std::string_view text) {
+  text = trim(text);
+  for (const auto& [bytes, name] : kInvisibles) {
+    if (!text.starts_with(bytes) && !text.ends_with(bytes)) { continue; }
+    return std::unexpected("it begins or ends with the invisible character " + std::string(name) + "; remove that");
+  }
+  if ((text.starts_with('"') || text.starts_with('\'')) && text.find(text.front(), 1) == text.size() - 1) {
+    return std::unexpected("it has quotes around it; remove them");
+  }
   return text;
 }
 
-}  // namespace
-
-std::string_view bare(std::string_view text) {
-  text = without_blanks(text);
-  const bool is_wrapped = text.size() >= 2 && text.front() == text.back() && (text[0] == '"' || text[0] == '\'');
-  if (!is_wrapped) { return text; }
-  const std::string_view inside = text.substr(1, text.size() - 2);
-  return inside.contains(text.front()) ? text : without_blanks(inside);
+bool has_invisible(std::string_view text) {
+  return std::ranges::any_of(kInvisibles, [text](const Invisible& each) { return text.contains(each.bytes); });
 }
 
 std::string quoted(std::string_view text) {
-  if (text.size() <= kShownBytesMax) { return "'" + std::string(text) + "'"; }
-  std::size_t end = kShownBytesMax;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) { --end; }
-  return "'" + std::string(text.substr(0, end)) + "...'";
+  std::size_t end = std::min(text.size(), kShownBytesMax);
+  while (end > 0 && end < text.size() && (static_cast<unsigned char>(text[end]) & 0xC0U) == 0x80U) { --end; }
+  std::string shown(text.substr(0, end));
+  for (const auto& [bytes, name] : kInvisibles) { boost::algorithm::replace_all(shown, bytes, name); }
+  return "'" + shown + (end < text.size() ? "...'" : "'");
 }
 
 std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> items;
-  text = bare(text);
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of(",; \t\r\n"), text.size());
-    if (const std::string_view item = bare(text.substr(0, end)); !item.empty()) { items.emplace_back(item); }
+    if (end > 0) { items.emplace_back(text.substr(0, end)); }
     text.remove_prefix(std::min(end + 1, text.size()));
   }
   return items;
@@ -62,7 +66,7 @@ std::string lower(std::string_view text) {
 }
 
 std::string word(std::string_view text) {
-  std::string out = lower(bare(text));
+  std::string out = lower(trim(text));
   std::ranges::replace(out, '_', '-');
   return out;
 }

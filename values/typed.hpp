@@ -1,4 +1,4 @@
-// Cleans up text as people, shells and spreadsheets leave it: blanks, quotes, lists, words. Pure: no thread rule.
+// Reads what people type: lists, words and booleans. Pure: no thread rule.
 #pragma once
 
 #include <expected>
@@ -6,13 +6,18 @@
 #include <string_view>
 #include <vector>
 
+#include "values/trim.hpp"
+
 namespace weir::values {
 
-/// Removes blanks and line ends around the text, and one pair of quotes. `docker --env-file` and some shells keep
-/// quotes, and text copied from web pages may have no-break spaces.
-[[nodiscard]] std::string_view bare(std::string_view text);
+/// Trims a secret or another free text. It is refused if it is in quotes, or has an invisible character at either end:
+/// `docker --env-file` and web pages leave those, and with them it would be another secret. The error never repeats it.
+[[nodiscard]] std::expected<std::string_view, std::string> trim_checked(std::string_view text);
 
-/// Quotes a text for a message and shortens it if it is long.
+/// Whether the text has a no-break or zero-width space, a byte order mark, a form feed or a vertical tab.
+[[nodiscard]] bool has_invisible(std::string_view text);
+
+/// Quotes a text for a message, shortens it if it is long, and shows an invisible character as in `<U+00A0>`.
 [[nodiscard]] std::string quoted(std::string_view text);
 
 /// Splits a list at commas, semicolons, blanks and line ends. No item is empty.

@@ -1,8 +1,9 @@
-// URLs of servers that weir calls, as people type and paste them. Pure: no thread rule.
+// URLs of servers that weir calls. Boost.URL 1.81 cannot read them: it takes `https://10.0.0.1.nip.io` for the host
+// 10.0.0.1 and a path. Pure: no thread rule.
 #pragma once
 
+#include <cstdint>
 #include <expected>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,15 +14,15 @@ namespace weir::values {
 struct Url {
   bool is_tls = false;
   Address server;
-  std::string authority;  ///< the host and the port as they were written, for the header Host
-  std::string target;     ///< the path and the query
+  std::string authority;       ///< the host and the port as they were written, for the header Host
+  std::string target;          ///< the path and the query
+  std::string user_info = {};  ///< `USER:PASSWORD`, percent-encoded
 };
 
-/// Reads an http:// or https:// URL without a user, and drops its fragment. The error continues "the URL", and never
-/// repeats it: it may hold a secret.
-[[nodiscard]] std::expected<Url, std::string> parse_url(std::string_view text);
+enum class UserInfo : std::uint8_t { refused = 1, allowed = 2 };
 
-/// nullopt: a `%` is not followed by two hexadecimal digits.
-[[nodiscard]] std::optional<std::string> percent_decoded(std::string_view text);
+/// Reads an http:// or https:// URL, and drops its fragment. The error continues "the URL", and never repeats it: it
+/// may hold a secret.
+[[nodiscard]] std::expected<Url, std::string> parse_url(std::string_view text, UserInfo user_info = UserInfo::refused);
 
 }  // namespace weir::values

@@ -5,6 +5,7 @@
 #include <memory_resource>
 #include <string>
 
+#include "values/trim.hpp"
 #include "wire/event.hpp"
 
 namespace weir::wire {
@@ -15,13 +16,6 @@ constexpr std::size_t kNormalFormStackBytes = 4096;
 
 [[nodiscard]] bool is_line_break(char c) {
   return c == '\r' || c == '\n';
-}
-
-[[nodiscard]] std::string_view trimmed(std::string_view text) {
-  const auto is_blank = [](char c) { return c == ' ' || c == '\t' || is_line_break(c); };
-  while (!text.empty() && is_blank(text.front())) { text.remove_prefix(1); }
-  while (!text.empty() && is_blank(text.back())) { text.remove_suffix(1); }
-  return text;
 }
 
 [[nodiscard]] char lower(char c) {
@@ -37,12 +31,12 @@ constexpr std::size_t kNormalFormStackBytes = 4096;
 /// The type in lower case and its parameters unchanged, without blanks around them.
 [[nodiscard]] std::pmr::string normal_type(std::string_view content_type, std::pmr::memory_resource& memory) {
   std::size_t end = content_type.find(';');
-  std::pmr::string normal(trimmed(content_type.substr(0, end)), &memory);
+  std::pmr::string normal(values::trim(content_type.substr(0, end)), &memory);
   for (char& c : normal) { c = lower(c); }
   while (end != std::string_view::npos) {
     content_type.remove_prefix(end + 1);
     end = content_type.find(';');
-    const auto parameter = trimmed(content_type.substr(0, end));
+    const auto parameter = values::trim(content_type.substr(0, end));
     if (!parameter.empty() && !says_utf8(parameter)) {
       normal += ';';
       normal += parameter;
@@ -64,7 +58,7 @@ constexpr std::size_t kNormalFormStackBytes = 4096;
 /// True of the most common spellings, which then need no normal form.
 [[nodiscard]] bool is_plainly_normal(const EventView& event) {
   if (event.content_type != "application/json") { return event.content_type.empty(); }
-  return trimmed(event.body).size() == event.body.size() && !has_line_break(event.body);
+  return values::trim(event.body).size() == event.body.size() && !has_line_break(event.body);
 }
 
 }  // namespace
@@ -78,7 +72,7 @@ Hash128 normal_content_digest(const EventView& event) {
   std::pmr::string one_line(&memory);
   if (is_json(type)) {
     // Valid JSON has no line breaks inside its strings.
-    normal.body = trimmed(event.body);
+    normal.body = values::trim(event.body);
     if (has_line_break(normal.body)) {
       one_line = normal.body;
       std::erase_if(one_line, is_line_break);

@@ -7,7 +7,6 @@
 
 #include "values/secret.hpp"
 #include "values/text_file.hpp"
-#include "values/typed.hpp"
 
 namespace weir::broker {
 namespace {
@@ -27,16 +26,15 @@ std::expected<AdminTokenFile, values::InputError> read_admin_token(const std::st
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (!file.is_open() || file.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(file.gcount()));
-  const auto utf8 = values::as_utf8(text);
-  if (!utf8) { return std::unexpected(path + ": " + utf8.error()); }
-  const std::string_view token = values::bare(*utf8);
-  const auto name = values::token_name(token);
+  const auto token = values::as_secret(text);
+  if (!token) { return std::unexpected(path + ": " + token.error()); }
+  const auto name = values::token_name(*token);
   if (!name) {
     return std::unexpected(path +
                            " must hold one token, weir_NAME_SECRET: a name of a-z, 0-9 and '-', then at least 32 "
                            "characters of A-Z a-z 0-9 - . _ ~ + / =");
   }
-  AdminTokenFile read{.token = {.name = std::string(*name), .digest = values::sha256(token)}, .remark = {}};
+  AdminTokenFile read{.token = {.name = std::string(*name), .digest = values::sha256(*token)}, .remark = {}};
   if (values::is_open_to_others(path)) {
     read.remark = "every user of this machine may read " + path + ", which makes them an admin; chmod 600 " + path;
   }

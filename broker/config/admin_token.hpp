@@ -14,8 +14,7 @@ struct AdminTokenFile {
   std::string remark;  ///< a warning about the file; empty: there is none
 };
 
-/// Blanks, quotes, line ends and a byte order mark around the token are ignored. The error never repeats what the file
-/// says.
+/// Blanks, line ends and a byte order mark around the token are ignored. The error never repeats what the file says.
 [[nodiscard]] std::expected<AdminTokenFile, values::InputError> read_admin_token(const std::string& path);
 
 }  // namespace weir::broker

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -338,14 +339,27 @@ Checked check(const Config& config) {
   return check_timing(config.node);
 }
 
+/// Many settings are free text, or lists of it, so quotes that an env file has kept would silently be a part of them.
+/// A file or a directory that exists may have any name.
+Checked check_plain(const std::string& value) {
+  std::vector<std::string> texts = values::split_list(value);
+  texts.push_back(value);
+  for (const std::string& text : texts) {
+    const auto plain = values::trim_checked(text);
+    std::error_code unknown;
+    if (!plain && !std::filesystem::exists(value, unknown)) { return std::unexpected(plain.error()); }
+  }
+  return {};
+}
+
 /// Sets the setting if it was given, and returns its origin.
 std::expected<std::optional<std::string>, values::InputError> take(const Setting& setting, const ConfigSources& sources,
                                                                    const GivenByKey& file, Config& config) {
   const auto given = find_given(setting, sources, file);
   if (!given) { return std::nullopt; }
-  if (auto set = setting.set(config, given->value); !set) {
-    return std::unexpected(std::string(setting.key) + " (" + given->origin + "): " + set.error());
-  }
+  Checked set = check_plain(given->value);
+  if (set) { set = setting.set(config, given->value); }
+  if (!set) { return std::unexpected(std::string(setting.key) + " (" + given->origin + "): " + set.error()); }
   return given->origin;
 }
 

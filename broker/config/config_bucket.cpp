@@ -16,14 +16,14 @@ namespace {
 constexpr std::uint64_t kTailEveryMsMin = 100;
 
 row::Parsed set_bucket_url(Config& config, std::string_view text) {
-  const std::string_view url = values::bare(text);
+  const std::string_view url = values::trim(text);
   if (auto checked = s3::check_bucket_url(url); !checked) { return checked; }
   config.bucket.url = url;
   return {};
 }
 
 row::Parsed set_bucket_region(Config& config, std::string_view text) {
-  const std::string_view region = values::bare(text);
+  const std::string_view region = values::trim(text);
   if (!s3::is_region(region)) { return std::unexpected("must be the name of a region, such as eu-west-1"); }
   config.bucket.region = region;
   return {};
@@ -59,13 +59,13 @@ std::string show_bucket_addressing(const Config& config) {
 row::Parsed set_bucket_proxy(Config& config, std::string_view text) {
   if (text.empty()) { return std::unexpected("must not be empty"); }
   if (const auto proxy = outgoing::read_proxy(text); !proxy) { return std::unexpected(proxy.error()); }
-  config.bucket.proxy = values::bare(text);
+  config.bucket.proxy = values::trim(text);
   return {};
 }
 
 row::Parsed set_bucket_encryption(Config& config, std::string_view text) {
   for (const std::string_view name : {"AES256", "aws:kms", "aws:kms:dsse"}) {
-    if (values::lower(values::bare(text)) != values::lower(name)) { continue; }
+    if (values::lower(values::trim(text)) != values::lower(name)) { continue; }
     config.bucket.encryption = name;
     return {};
   }
@@ -73,7 +73,7 @@ row::Parsed set_bucket_encryption(Config& config, std::string_view text) {
 }
 
 row::Parsed set_bucket_kms_key(Config& config, std::string_view text) {
-  const std::string_view key = values::bare(text);
+  const std::string_view key = values::trim(text);
   if (key.empty() || !std::ranges::all_of(key, [](char c) { return c > ' ' && c <= '~'; })) {
     return std::unexpected("must be the id, the ARN or the alias of a key, without blanks");
   }
@@ -82,7 +82,7 @@ row::Parsed set_bucket_kms_key(Config& config, std::string_view text) {
 }
 
 row::Parsed set_age_or_zero(std::uint64_t& field, std::string_view text) {
-  if (values::bare(text) != "0" && values::parse_span_ms(text) != 0) {
+  if (values::trim(text) != "0" && values::parse_span_ms(text) != 0) {
     return row::assign(field, values::parse_age(text));
   }
   field = 0;

@@ -3,10 +3,7 @@
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
-#include <array>
 #include <cerrno>
-#include <charconv>
-#include <cmath>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -19,20 +16,9 @@
 namespace weir::broker {
 namespace {
 
-/// Writes a whole number without a fraction, because some people enter 1e6 or 1000.0 for one.
-[[nodiscard]] std::string number_text(double number) {
-  constexpr double kExactMax = 9e15;  // below 2^53
-  if (std::abs(number) <= kExactMax && std::trunc(number) == number) {
-    return std::to_string(static_cast<std::int64_t>(number));
-  }
-  std::array<char, 32> text{};
-  return {text.data(), std::to_chars(text.data(), text.data() + text.size(), number).ptr};
-}
-
 [[nodiscard]] std::optional<std::string> scalar_text(const toml::node& node) {
   if (const auto* text = node.as_string()) { return text->get(); }
   if (const auto* number = node.as_integer()) { return std::to_string(number->get()); }
-  if (const auto* number = node.as_floating_point()) { return number_text(number->get()); }
   if (const auto* flag = node.as_boolean()) { return flag->get() ? "true" : "false"; }
   return std::nullopt;
 }
@@ -64,7 +50,7 @@ std::expected<void, std::string> collect(const std::string& path, const std::str
     }
     const auto* array = node.as_array();
     auto text = array ? joined_text(*array) : scalar_text(node);
-    if (!text) { return std::unexpected(at_line(path, line, name + " must be text, a number, true or false")); }
+    if (!text) { return std::unexpected(at_line(path, line, name + " must be text, a whole number, true or false")); }
     out.push_back({name, std::move(*text), line});
   }
   return {};

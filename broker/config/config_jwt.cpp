@@ -14,6 +14,7 @@
 #include "values/secret.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
+#include "values/url.hpp"
 
 namespace weir::broker {
 namespace {
@@ -32,9 +33,9 @@ std::expected<std::string, values::InputError> read_key_file(const std::string& 
   if (!in.is_open() || in.bad()) { return std::unexpected(values::unreadable_file(path, errno)); }
   text.resize(static_cast<std::size_t>(in.gcount()));
   if (text.size() > kJwtKeysBytesMax) { return std::unexpected(path + " is larger than 256 KiB"); }
-  const auto utf8 = values::as_utf8(text);
-  if (!utf8) { return std::unexpected(path + ": " + utf8.error()); }
-  return std::string(values::bare(*utf8));
+  const auto content = values::as_secret(text);
+  if (!content) { return std::unexpected(path + ": " + content.error()); }
+  return std::string(*content);
 }
 
 row::Parsed set_jwt_secret(Config& config, std::string_view path) {
@@ -83,7 +84,7 @@ row::Parsed set_jwt_keys_proxy(Config& config, std::string_view text) {
   if (text.empty()) { return std::unexpected("must not be empty"); }
   if (const auto proxy = outgoing::read_proxy(text); !proxy) { return std::unexpected(proxy.error()); }
   if (server.address.scheme != Scheme::https) { return std::unexpected("needs a key server with https://"); }
-  server.proxy = values::bare(text);
+  server.proxy = values::trim(text);
   return {};
 }
 
@@ -109,7 +110,7 @@ row::Parsed set_audiences(Config& config, std::string_view list) {
   audiences = {std::string(list)};
   for (std::size_t begin = 0; list.contains(',') && begin < list.size();) {
     const std::size_t end = std::min(list.find(',', begin), list.size());
-    audiences.emplace_back(values::bare(list.substr(begin, end - begin)));
+    audiences.emplace_back(values::trim(list.substr(begin, end - begin)));
     begin = end + 1;
   }
   return {};
@@ -317,22 +318,17 @@ constexpr std::array kSignedTokens = row::section(
 }  // namespace
 
 std::expected<void, std::string> set_key_server_url(KeyServer& server, std::string_view url) {
-  const std::size_t scheme_end = url.find("://");
-  const bool is_plain_text = std::ranges::all_of(url, [](char c) { return c > ' ' && c <= '~' && c != '#'; });
-  const std::size_t begin = scheme_end == std::string_view::npos ? url.size() : scheme_end + 3;
-  const std::size_t end = std::min(url.find_first_of("/?", begin), url.size());
-  const std::string_view authority = url.substr(begin, end - begin);
-  const auto address = parse_web_address(url.substr(0, end));
-  if (!is_plain_text || authority.empty() || authority.contains('@') || !address) {
+  const auto parsed = values::parse_url(url);
+  if (!parsed || url.contains('#') || values::trim(url) != url) {
     return std::unexpected("must be a URL without user or fragment, such as https://login.example/jwks.json");
   }
-  if (address->scheme != Scheme::https && !is_loopback(address->endpoint)) {
+  if (!parsed->is_tls && !is_loopback(parsed->server)) {
     return std::unexpected("must begin with https://, unless its host is a loopback address such as 127.0.0.1");
   }
   server.url = url;
-  server.address = *address;
-  server.authority = authority;
-  server.target = (url.substr(end).starts_with('/') ? "" : "/") + std::string(url.substr(end));
+  server.address = {.endpoint = parsed->server, .scheme = parsed->is_tls ? Scheme::https : Scheme::http};
+  server.authority = parsed->authority;
+  server.target = parsed->target;
   return {};
 }
 

@@ -30,7 +30,7 @@ constexpr std::string_view kHowToSet = R"(
 A setting is a flag, an environment variable, or a line in the TOML file that `--config` or `WEIR_CONFIG` names, [as in
 this example](operating.md#start-three-brokers). The flag wins, then the environment, then the file. In the file,
 `listen` below `[http]` is the same as `http.listen`, and an unknown key is an error. An unknown `WEIR_` variable is
-only logged, and an empty one counts as not set.
+only logged, and an empty one counts as not set. Files are UTF-8. Quotes around a variable or a secret are an error.
 
 `weir config show` takes the same flags as `weir serve`, and prints every value in force with its origin.
 

@@ -68,7 +68,7 @@ Parsed check_name(std::string_view name) {
 }
 
 Parsed set_node(Config& config, std::string_view text) {
-  text = values::bare(text);
+  text = values::trim(text);
   if (auto checked = check_name(text); !checked) { return checked; }
   config.node.name = std::string(text);
   return {};
@@ -130,7 +130,7 @@ Parsed set_peers(Config& config, std::string_view text) {
   return text.contains('\\') ? "folders are separated by / here" : "";
 }
 
-/// A folder may have any name. But quotes or blanks around one usually come from a shell or an env file by mistake, and
+/// A folder may have any name. But blanks around one usually come from a shell or an env file by mistake, and
 /// a node that starts in the wrong folder starts empty.
 Parsed set_folder(std::string& field, std::string_view text) {
   if (text.empty()) { return std::unexpected("must name a folder"); }
@@ -139,9 +139,9 @@ Parsed set_folder(std::string& field, std::string_view text) {
     field = std::string(text);
     return {};
   }
-  if (values::bare(text) != text) {
-    return std::unexpected(values::quoted(text) + " has quotes or blanks around it, and there is no such folder; use " +
-                           std::string(values::bare(text)));
+  if (values::trim(text) != text) {
+    return std::unexpected(values::quoted(text) + " has blanks around it, and there is no such folder; use " +
+                           std::string(values::trim(text)));
   }
   if (const std::string_view advice = path_advice(text); !advice.empty()) {
     return std::unexpected("there is no folder " + values::quoted(text) + ": " + std::string(advice) +

@@ -8,6 +8,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/session/audit.hpp"
 #include "values/json_slices.hpp"
+#include "values/percent.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker::http {
@@ -48,7 +49,7 @@ namespace {
   std::string kept;
   for (const auto range : std::views::split(request.query, '&')) {
     const std::string_view part(range.begin(), range.end());
-    if (percent_decoded(part.substr(0, part.find('='))) == "key") { continue; }
+    if (values::percent_decoded(part.substr(0, part.find('='))) == "key") { continue; }
     kept.append(kept.empty() ? "" : "&").append(part);
   }
   return kept;

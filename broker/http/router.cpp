@@ -5,6 +5,7 @@
 #include <span>
 
 #include "broker/http/message/query.hpp"
+#include "values/percent.hpp"
 
 namespace weir::broker::http {
 
@@ -86,7 +87,7 @@ std::expected<Match, Problem> find_route(const Request& request) {
   if (route == nullptr) { return std::unexpected(method_not_allowed(request.method_text, allowed(routes))); }
   if (!route->takes_name()) { return Match{route, {}}; }
   const std::size_t begin = route->prefix().size();
-  auto name = percent_decoded(path.substr(begin, path.size() - begin - route->suffix().size()));
+  auto name = values::percent_decoded(path.substr(begin, path.size() - begin - route->suffix().size()));
   if (!name) {
     return std::unexpected(problem_of(bad_request("the path has a '%' that is not followed by two hex digits")));
   }

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "values/hex.hpp"
 #include "values/signal_stack.hpp"
 #include "values/version.hpp"
 
@@ -30,20 +31,12 @@ constexpr unsigned kCrashReportSeconds = 2;
 std::array<char, 256> crashed_build{};
 
 [[nodiscard]] std::string build_id_in(std::string_view notes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   const auto padded = [](std::size_t size) { return (size + 3) & ~std::size_t{3}; };
   for (ElfW(Nhdr) note{}; notes.size() >= sizeof note;) {
     std::memcpy(&note, notes.data(), sizeof note);
     const std::size_t value_at = sizeof note + padded(note.n_namesz);
     if (value_at + padded(note.n_descsz) > notes.size()) { break; }
-    if (note.n_type == NT_GNU_BUILD_ID) {
-      std::string id;
-      for (const char each : notes.substr(value_at, note.n_descsz)) {
-        const auto byte = static_cast<unsigned char>(each);
-        id += {kDigits[byte >> 4U], kDigits[byte & 15U]};
-      }
-      return id;
-    }
+    if (note.n_type == NT_GNU_BUILD_ID) { return values::encode_hex(notes.substr(value_at, note.n_descsz)); }
     notes.remove_prefix(value_at + padded(note.n_descsz));
   }
   return {};

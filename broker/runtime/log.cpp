@@ -13,6 +13,7 @@
 
 #include "broker/runtime/standard_output.hpp"
 #include "storage/thread_start.hpp"
+#include "values/hex.hpp"
 #include "values/secret.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
@@ -22,13 +23,6 @@ namespace {
 
 /// How many lines can wait for stderr. A start or an election writes a few dozen at once; each takes about half a KiB.
 constexpr std::size_t kQueuedLinesMax = 1024;
-
-constexpr std::string_view kHex = "0123456789abcdef";
-
-void append_hex(std::string& out, unsigned char byte) {
-  out += kHex[byte >> 4U];
-  out += kHex[byte & 0xFU];
-}
 
 /// The part of a long value that is shown. Ends after a whole character.
 [[nodiscard]] std::string_view shown_part(const LogField& field) {
@@ -41,8 +35,7 @@ void append_hex(std::string& out, unsigned char byte) {
 
 void append_code_unit(std::string& out, char32_t unit) {
   out += "\\u";
-  append_hex(out, static_cast<unsigned char>(unit >> 8U));
-  append_hex(out, static_cast<unsigned char>(unit & 0xFFU));
+  out += values::hex(unit, 4);
 }
 
 /// Writes \uXXXX as in JSON, with two halves beyond U+FFFF. The line stays ASCII, so a terminal obeys nothing in it.
@@ -67,7 +60,7 @@ void append_escaped(std::string& out, LogFormat format, const LogField& field) {
       out += c;
     } else if (format == LogFormat::text) {
       out += "\\x";
-      append_hex(out, byte);
+      out += values::hex(byte, 2);
     } else if (byte < 0x80) {
       append_code_unit(out, byte);
     } else if (const std::size_t size = values::character_size(kept.substr(at)); size > 0) {

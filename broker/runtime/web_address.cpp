@@ -16,7 +16,7 @@ std::string WebAddress::text() const {
 }
 
 std::expected<WebAddress, std::string> parse_web_address(std::string_view text) {
-  const std::string_view given = values::bare(text);
+  const std::string_view given = values::trim(text);
   const std::size_t scheme_end = given.find(kSchemeEnd);
   if (scheme_end == std::string_view::npos) {
     auto endpoint = values::parse_address(given);

@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "broker/s3/credentials.hpp"
+#include "values/percent.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::s3 {
 namespace {
 
 constexpr std::string_view kUrlForms = "https://HOST/BUCKET/PREFIX or s3://BUCKET/PREFIX";
+constexpr std::string_view kS3Scheme = "s3://";
 /// Keys have at most 1024 bytes, and weir's own part needs some of them.
 constexpr std::size_t kUrlBytesMax = 768;
 constexpr std::size_t kRegionBytesMax = 64;
@@ -84,13 +86,10 @@ std::string region_in_host(const std::string& host) {
   return {};
 }
 
-/// `origin` is a scheme and an authority.
-std::optional<WebAddress> server_at(std::string_view origin) {
-  if (!origin.contains("://") || origin.contains('@')) { return std::nullopt; }
-  const auto server = parse_web_address(values::lower(origin));
-  if (!server || server->endpoint.port == 0) { return std::nullopt; }
-  const bool is_host = is_address(server->endpoint) || std::ranges::all_of(server->endpoint.host, is_name_character);
-  return is_host ? std::optional(*server) : std::nullopt;
+std::optional<WebAddress> server_at(const values::Url& url) {
+  const Endpoint endpoint{.host = values::lower(url.server.host), .port = url.server.port};
+  if (!is_address(endpoint) && !std::ranges::all_of(endpoint.host, is_name_character)) { return std::nullopt; }
+  return WebAddress{.endpoint = endpoint, .scheme = url.is_tls ? Scheme::https : Scheme::http};
 }
 
 std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url, BucketAddressing addressing) {
@@ -98,16 +97,16 @@ std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url, Buc
   if (url.find_first_of("@?#") != std::string_view::npos) {
     return std::unexpected("must have no user, query or fragment; give the access key with --bucket-credentials-file");
   }
-  const std::size_t scheme_end = url.find("://");
-  if (scheme_end == std::string_view::npos || url.size() > kUrlBytesMax) { return malformed; }
-  const std::size_t path_begin = std::min(url.find('/', scheme_end + 3), url.size());
+  if (url.size() > kUrlBytesMax) { return malformed; }
   BucketUrl parsed;
-  std::optional<std::string> path(url.substr(path_begin));
-  if (values::lower(url.substr(0, scheme_end)) == "s3") {
-    parsed.bucket = url.substr(scheme_end + 3, path_begin - scheme_end - 3);
-    if (parsed.bucket.empty()) { return malformed; }
+  std::optional<std::string> path;
+  if (values::lower(url).starts_with(kS3Scheme)) {
+    path = std::string(url.substr(kS3Scheme.size()));
+    if (path->starts_with('/')) { return malformed; }
   } else {
-    parsed.server = server_at(url.substr(0, path_begin));
+    const auto web = values::parse_url(url);
+    if (!web) { return std::unexpected(malformed.error() + "; it " + web.error()); }
+    parsed.server = server_at(*web);
     if (!parsed.server) { return malformed; }
     const Endpoint& endpoint = parsed.server->endpoint;
     if (addressing == BucketAddressing::virtual_hosted && (is_address(endpoint) || !endpoint.host.contains('.'))) {
@@ -115,7 +114,7 @@ std::expected<BucketUrl, std::string> parse_bucket_url(std::string_view url, Buc
     }
     parsed.bucket = bucket_in_host(endpoint.host, addressing);
     parsed.is_virtual_hosted = !parsed.bucket.empty();
-    path = values::percent_decoded(*path);
+    path = values::percent_decoded(web->target);
   }
   if (!path || std::ranges::any_of(*path, is_control)) { return malformed; }
   for (const std::string& segment : split_at(*path, '/')) {
@@ -168,7 +167,8 @@ std::expected<void, values::InputError> choose_server(BucketUrl& url, const std:
   if (!given) { return std::unexpected(given.error()); }
   if (!given->value.empty()) {
     const std::string& name = given->origin;
-    url.server = server_at(given->value);
+    const auto web = values::parse_url(given->value);
+    url.server = web && web->target == "/" ? server_at(*web) : std::nullopt;
     if (!url.server) {
       return std::unexpected(name + " must be a URL without a path, such as https://s3.example:9000");
     }
@@ -206,6 +206,7 @@ bool is_region(std::string_view name) {
 
 std::expected<BucketAddress, values::InputError> locate_bucket(const BucketSettings& settings,
                                                                const values::Environment& environment) {
+  if (const auto checked = check_aws_variables(environment); !checked) { return std::unexpected(checked.error()); }
   auto url = parse_bucket_url(settings.url, settings.addressing);
   if (!url) { return std::unexpected("bucket.url " + url.error()); }
   const auto region = choose_region(settings, *url, environment);
@@ -260,7 +261,19 @@ std::string aws_domain(const std::string& region) {
 
 std::string aws_variable(const values::Environment& environment, const std::string& name) {
   const std::string value = environment ? environment(name).value_or("") : "";
-  return std::string(values::bare(value));
+  return std::string(values::trim(value));
+}
+
+std::expected<void, std::string> check_aws_variables(const values::Environment& environment) {
+  for (const char* const name :
+       {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_CONFIG_FILE",
+        "AWS_SHARED_CREDENTIALS_FILE", "AWS_ROLE_ARN", "AWS_ROLE_SESSION_NAME"}) {
+    const std::string value = aws_variable(environment, name);
+    if (const auto plain = values::trim_checked(value); !plain) {
+      return std::unexpected(name + (": " + plain.error()));
+    }
+  }
+  return {};
 }
 
 }  // namespace weir::broker::s3

@@ -41,7 +41,9 @@ struct BucketAddress {
 [[nodiscard]] bool is_at_aws(const std::string& host);
 /// With a dot in front.
 [[nodiscard]] std::string aws_domain(const std::string& region);
-/// One of AWS's variables, without blanks and quotes; empty if it is not set.
+/// One of AWS's variables, trimmed; empty if it is not set.
 [[nodiscard]] std::string aws_variable(const values::Environment& environment, const std::string& name);
+/// Refuses quotes and invisible characters around those variables that may be any text.
+[[nodiscard]] std::expected<void, std::string> check_aws_variables(const values::Environment& environment);
 
 }  // namespace weir::broker::s3

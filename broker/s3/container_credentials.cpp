@@ -8,6 +8,7 @@
 
 #include "broker/s3/bucket_address.hpp"
 #include "broker/s3/key_service.hpp"
+#include "values/text_file.hpp"
 #include "values/typed.hpp"
 #include "values/url.hpp"
 
@@ -47,11 +48,12 @@ std::expected<std::string, values::InputError> token_for(const Agent& agent) {
   const std::string name = agent.token_file.empty() ? kAgentTokenVariable : kAgentTokenFileVariable;
   const auto text = agent.token_file.empty() ? agent.token : read_secret_file(agent.token_file);
   if (!text) { return std::unexpected(name + ": " + text.error()); }
-  const std::string_view token = values::bare(*text);
-  if (std::ranges::any_of(token, [](char c) { return c < ' ' || c > '~'; })) {
+  const auto token = values::as_secret(*text);
+  if (!token) { return std::unexpected(name + ": " + token.error()); }
+  if (std::ranges::any_of(*token, [](char c) { return c < ' ' || c > '~'; })) {
     return std::unexpected(name + ": the token must be one line of ASCII");
   }
-  return std::string(token);
+  return std::string(*token);
 }
 
 std::expected<IssuedKey, std::string> ask_agent(const Agent& agent, const std::stop_token& stop) {

@@ -34,29 +34,38 @@ std::string_view without_comment(std::string_view line) {
   return line;
 }
 
-/// AWS's `config` file writes `[profile NAME]`.
+/// AWS's `config` file writes `[profile NAME]`, and quotes a name that has blanks.
 std::string profile_name(std::string_view heading) {
   constexpr std::string_view kWord = "profile ";
-  std::string_view name = values::bare(heading.substr(1, heading.find(']') - 1));
-  if (name.starts_with(kWord)) { name = values::bare(name.substr(kWord.size())); }
-  return std::string(name);
+  std::string_view name = values::trim(heading.substr(1, heading.find(']') - 1));
+  if (name.starts_with(kWord)) { name = values::trim(name.substr(kWord.size())); }
+  const bool is_quoted = name.size() >= 2 && name.front() == name.back() && (name[0] == '"' || name[0] == '\'');
+  return std::string(is_quoted ? name.substr(1, name.size() - 2) : name);
 }
 
 /// Lines before the first heading count as `default`, and unknown lines are ignored.
-Profiles profiles_in(std::string_view text) {
+std::expected<Profiles, std::string> profiles_in(std::string_view bytes) {
+  const auto utf8 = values::as_utf8(bytes);
+  if (!utf8) { return std::unexpected(utf8.error()); }
+  std::string_view text = *utf8;
   Profiles profiles;
   std::string profile = "default";
   bool is_in_block = false;  // the indented lines after `dynamodb =` are that service's
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of("\r\n"), text.size());
     const std::string_view whole = text.substr(0, end);
-    const std::string_view line = values::bare(without_comment(whole));
+    const std::string_view line = values::trim(without_comment(whole));
     text.remove_prefix(std::min(end + 1, text.size()));
+    // Such a line would count as unknown, and the keys below a heading as those of the profile before.
+    if (values::has_invisible(line)) {
+      return std::unexpected("has an invisible character, such as a no-break space, at or after byte " +
+                             std::to_string(whole.data() - bytes.data()) + "; remove it");
+    }
     if (line.starts_with('[')) { profile = profiles.try_emplace(profile_name(line)).first->first; }
     const std::size_t equals = line.find('=');
     if (equals == std::string_view::npos) { continue; }
-    const std::string name = values::lower(values::bare(line.substr(0, equals)));
-    const std::string_view value = values::bare(line.substr(equals + 1));
+    const std::string name = values::lower(values::trim(line.substr(0, equals)));
+    const std::string_view value = values::trim(line.substr(equals + 1));
     const bool is_nested = is_in_block && (whole.starts_with(' ') || whole.starts_with('\t'));
     is_in_block = is_nested || value.empty();
     if (name == "region" && !is_nested) { profiles[profile].region = value; }
@@ -135,8 +144,9 @@ std::expected<std::string, values::InputError> read_secret_file(const std::strin
 
 std::expected<Profile, std::string> parse_credentials(std::string_view text, const std::string& profile,
                                                       Sharing sharing) {
-  if (std::string why = values::foreign_encoding(text); !why.empty()) { return std::unexpected(std::move(why)); }
-  const Profiles profiles = profiles_in(text.substr(values::mark_size(text)));
+  const auto read = profiles_in(text);
+  if (!read) { return std::unexpected(read.error()); }
+  const Profiles& profiles = *read;
   if (std::ranges::none_of(profiles, [](const auto& each) { return each.second.names_key(); })) {
     return std::unexpected("has no access key; write the lines aws_access_key_id = ID and aws_secret_access_key = KEY");
   }
@@ -156,6 +166,9 @@ std::expected<Profile, std::string> parse_credentials(std::string_view text, con
   if (credentials == Credentials{} && !found->second.command.empty()) { return found->second; }
   if (credentials.key_id.empty()) { return std::unexpected(name + " has no aws_access_key_id"); }
   if (credentials.secret.empty()) { return std::unexpected(name + " has no aws_secret_access_key"); }
+  for (const std::string& value : {credentials.key_id, credentials.secret, credentials.session_token}) {
+    if (!values::trim_checked(value)) { return std::unexpected(name + " has quotes around its key; remove them"); }
+  }
   if (!fits_headers(credentials)) {
     return std::unexpected(name + " must have only ASCII without blanks in aws_access_key_id and aws_session_token");
   }
@@ -168,11 +181,10 @@ std::expected<Profile, values::InputError> aws_profile(const values::Environment
   if (std::error_code ignored; !std::filesystem::is_regular_file(file, ignored)) { return Profile{}; }
   const auto text = read_secret_file(file);
   if (!text) { return std::unexpected(variable + ": " + text.error()); }
-  if (const std::string why = values::foreign_encoding(*text); !why.empty()) {
-    return std::unexpected(variable + ": " + file + ": " + why);
-  }
+  auto profiles = profiles_in(*text);
+  if (!profiles) { return std::unexpected(variable + ": " + file + ": " + profiles.error()); }
   const std::string name = aws_variable(environment, "AWS_PROFILE");
-  return profiles_in(std::string_view(*text).substr(values::mark_size(*text)))[name.empty() ? "default" : name];
+  return (*profiles)[name.empty() ? "default" : name];
 }
 
 CredentialSource::CredentialSource() = default;
@@ -180,6 +192,7 @@ CredentialSource::~CredentialSource() = default;
 
 std::expected<std::unique_ptr<CredentialSource>, values::InputError> CredentialSource::open(
     const BucketSettings& settings, const values::Environment& environment, const RenewalReport& report) {
+  if (const auto checked = check_aws_variables(environment); !checked) { return std::unexpected(checked.error()); }
   auto source = std::make_unique<CredentialSource>();
   std::string file = settings.credentials_file;
   std::string origin = "bucket.credentials_file";

@@ -97,7 +97,7 @@ std::optional<RoleDocument> parse_role(std::string_view xml) {
   if (!root) { return std::nullopt; }
   const auto key = root->get_child_optional("AssumeRoleWithWebIdentityResult.Credentials");
   if (!key) { return std::nullopt; }
-  const auto text = [&key](const std::string& name) { return std::string(values::bare(text_in(*key, name))); };
+  const auto text = [&key](const std::string& name) { return std::string(values::trim(text_in(*key, name))); };
   return RoleDocument{.key_id = text("AccessKeyId"),
                       .secret = text("SecretAccessKey"),
                       .session_token = text("SessionToken"),

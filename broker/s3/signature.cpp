@@ -8,28 +8,13 @@
 #include <new>
 
 #include "values/base64.hpp"
+#include "values/percent.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker::s3 {
 namespace {
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
-
-std::string percent_encoded(std::string_view text, std::string_view also_kept) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  constexpr std::string_view kUnreserved = "-._~";
-  std::string encoded;
-  for (const char c : text) {
-    const bool is_alphanumeric = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (is_alphanumeric || kUnreserved.contains(c) || also_kept.contains(c)) {
-      encoded += c;
-    } else {
-      const auto byte = static_cast<unsigned char>(c);
-      encoded += {'%', kDigits[byte / 16U], kDigits[byte % 16U]};
-    }
-  }
-  return encoded;
-}
 
 /// The names of S3's parameters need no encoding, so the map has them in the order that signing requires.
 std::string canonical_query(const Fields& query) {
@@ -63,11 +48,11 @@ std::string timestamp_of(std::time_t now) {
 }  // namespace
 
 std::string encode_path(std::string_view path) {
-  return percent_encoded(path, "/");
+  return values::percent_encoded(path, "/");
 }
 
 std::string encode_value(std::string_view value) {
-  return percent_encoded(value, "");
+  return values::percent_encoded(value);
 }
 
 std::string target_of(const Request& request) {

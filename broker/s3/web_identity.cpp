@@ -9,6 +9,7 @@
 #include "broker/s3/key_service.hpp"
 #include "broker/s3/signature.hpp"
 #include "tls/outgoing/client.hpp"
+#include "values/text_file.hpp"
 #include "values/typed.hpp"
 #include "values/url.hpp"
 
@@ -46,9 +47,10 @@ std::expected<values::Url, values::InputError> locate_sts(const BucketSettings& 
 std::expected<std::string, values::InputError> read_identity_token(const std::string& file) {
   const auto text = read_secret_file(file);
   if (!text) { return std::unexpected(std::string(kIdentityFileVariable) + ": " + text.error()); }
-  const std::string_view token = values::bare(*text);
-  if (token.empty()) { return std::unexpected(std::string(kIdentityFileVariable) + ": " + file + " is empty"); }
-  return std::string(token);
+  const auto token = values::as_secret(*text);
+  if (!token) { return std::unexpected(std::string(kIdentityFileVariable) + ": " + file + ": " + token.error()); }
+  if (token->empty()) { return std::unexpected(std::string(kIdentityFileVariable) + ": " + file + " is empty"); }
+  return std::string(*token);
 }
 
 /// Only the code: a message may repeat the token.

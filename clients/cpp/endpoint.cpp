@@ -33,7 +33,7 @@ std::string Endpoint::text() const {
 }
 
 Result<Endpoint> parse_endpoint(std::string_view text) {
-  std::string plain(values::bare(text));
+  std::string plain(values::trim(text));
   const bool is_tls = values::lower(std::string_view(plain).substr(0, kSecureScheme.size())) == kSecureScheme;
   std::string path = take_path(plain);
   if (path.contains("//") ||

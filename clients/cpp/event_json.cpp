@@ -15,7 +15,7 @@ namespace {
 
 /// As the broker decides it: the case of a media type does not matter (RFC 9110 §8.3.1).
 bool is_json_type(std::string_view content_type) {
-  const std::string type = values::lower(values::bare(content_type.substr(0, content_type.find(';'))));
+  const std::string type = values::lower(values::trim(content_type.substr(0, content_type.find(';'))));
   return type == "application/json" || type.ends_with("+json");
 }
 

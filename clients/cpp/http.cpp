@@ -43,7 +43,7 @@ std::string_view HttpResponse::header(std::string_view name) const {
 }
 
 std::string authorization(std::string_view token) {
-  const std::string_view text = values::bare(token);
+  const std::string_view text = values::trim(token);
   std::size_t size = 0;
   while (size < text.size() && text[size] > ' ' && text[size] <= '~') { ++size; }
   return size == 0 ? std::string{} : "Bearer " + std::string(text.substr(0, size));

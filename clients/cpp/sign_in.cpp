@@ -30,11 +30,7 @@ SignIn::Clock::time_point renewal_time(std::string_view token) {
 boost::json::object claims_of(std::string_view token) {
   if (std::ranges::count(token, '.') != 2) { return {}; }
   const std::size_t begin = token.find('.') + 1;
-  std::string digits(token.substr(begin, token.rfind('.') - begin));
-  std::ranges::replace(digits, '-', '+');
-  std::ranges::replace(digits, '_', '/');
-  digits.append((4 - digits.size() % 4) % 4, '=');
-  auto claims = json_object(values::decode_base64(digits, values::SpareBits::ignored).value_or(""));
+  auto claims = json_object(values::decode_any_base64(token.substr(begin, token.rfind('.') - begin)).value_or(""));
   return std::move(claims).value_or(boost::json::object());
 }
 

@@ -2,10 +2,9 @@
 
 #include <boost/json/serialize.hpp>
 #include <boost/json/string.hpp>
-#include <boost/url/grammar/charset.hpp>
-#include <boost/url/rfc/unreserved_chars.hpp>
 
 #include "values/base64.hpp"
+#include "values/percent.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::client {
@@ -32,19 +31,8 @@ std::string json_quoted(std::string_view text) {
   return boost::json::serialize(boost::json::string(text.data(), text.size()));
 }
 
-// boost::urls::encode would make programs link Boost.URL, from Boost 1.83 on.
 std::string percent_encode(std::string_view text, Slash slash) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char c : text) {
-    if (boost::urls::unreserved_chars(static_cast<unsigned char>(c)) || (c == '/' && slash == Slash::keep)) {
-      encoded += c;
-    } else {
-      const unsigned byte = static_cast<unsigned char>(c);
-      encoded += {'%', kDigits[byte >> 4U], kDigits[byte & 0xFU]};
-    }
-  }
-  return encoded;
+  return values::percent_encoded(text, slash == Slash::keep ? "/" : "");
 }
 
 void add_parameter(std::string& target, std::string_view name, std::string_view value) {

@@ -28,7 +28,9 @@ constexpr unsigned kExpiredReplacementsMax = 3;
 }  // namespace
 
 Result<std::string> parse_token(std::string_view text, const std::string& origin) {
-  const std::string_view token = values::bare(text);
+  const auto plain = values::trim_checked(text);
+  if (!plain) { return failure(errc::bad_argument, origin + ": " + plain.error()); }
+  const std::string_view token = *plain;
   if (token.empty()) { return failure(errc::bad_argument, origin + " is empty; it must hold a token"); }
   if (!std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; })) {
     return failure(errc::bad_argument, origin + " holds more than a token, which is one word");
@@ -67,6 +69,9 @@ TokenSource::TokenSource(std::string token, std::string file, const TokenCallbac
 Result<std::string> TokenSource::current(std::chrono::steady_clock::time_point deadline) {
   auto fetched = sign_in_ ? ask_sign_in(deadline) : reread_file();
   if (!fetched && (is_waiting_ || token_.empty())) { return std::unexpected(std::move(fetched.error())); }
+  if (const auto plain = values::trim_checked(token_); !plain) {
+    return failure(errc::bad_argument, "the token: " + plain.error());
+  }
   return token_;
 }
 

@@ -259,7 +259,7 @@ class DevCluster {
     if (values::is_in_memory(file_.folder.string())) {
       say("the data is in memory (tmpfs), so no write is durable; --dir names a directory on a disk");
     }
-    if (!values::bare(values::process_environment("WEIR_SERVER").value_or("")).empty()) {
+    if (!values::trim(values::process_environment("WEIR_SERVER").value_or("")).empty()) {
       say("WEIR_SERVER is set, so commands go there; for this cluster: unset WEIR_SERVER");
     }
     say("data in " + file_.folder.string() + (file_.temporary ? ", removed at the end" : "") + "; Ctrl-C stops");

@@ -15,6 +15,7 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/base/token_file.hpp"
 #include "tls/authority.hpp"
+#include "values/base64.hpp"
 #include "values/secret.hpp"
 #include "values/time.hpp"
 
@@ -82,9 +83,9 @@ Written issue_certificates(const DevCredentials& files, const std::vector<DevNod
 Written write_secret(const std::string& path) {
   auto secret = values::random_secret();
   if (!secret) { return std::unexpected(std::move(secret.error())); }
-  std::ranges::replace(*secret, '-', '+');
-  std::ranges::replace(*secret, '_', '/');
-  return write_private_file(path, *secret + "=\n");
+  std::string text;
+  values::append_base64(text, *values::decode_base64url(*secret));
+  return write_private_file(path, text + "\n");
 }
 
 Written prepare_token(const DevCredentials& files) {

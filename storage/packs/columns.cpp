@@ -8,30 +8,14 @@
 namespace weir::storage::packs {
 namespace {
 
+using values::append_varint;
+using values::take_varint;
+
 /// The most that the count of rows and the heads of all columns take, and the numbers of one row.
 constexpr std::size_t kBlockHeaderBytesMax = 256;
-constexpr std::size_t kRowNumbersBytesMax = kRequiredColumns * kVarintBytesMax;
+constexpr std::size_t kRowNumbersBytesMax = kRequiredColumns * values::kVarintBytesMax;
 
 }  // namespace
-
-void append_varint(std::string& out, std::uint64_t value) {
-  std::array<char, kVarintBytesMax> bytes{};
-  out.append(bytes.data(), write_varint(bytes.data(), value));
-}
-
-std::optional<std::uint64_t> take_varint(std::string_view& in) {
-  std::uint64_t value = 0;
-  for (std::size_t at = 0; at < std::min(in.size(), kVarintBytesMax); ++at) {
-    const auto byte = static_cast<std::uint8_t>(in[at]);
-    if (at + 1 == kVarintBytesMax && byte > 1) { break; }
-    value |= std::uint64_t{byte & 0x7fU} << (7 * at);
-    if (byte < 0x80) {
-      in.remove_prefix(at + 1);
-      return value;
-    }
-  }
-  return std::nullopt;
-}
 
 // --- writing
 

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "storage/error.hpp"
+#include "values/varint.hpp"
 
 namespace weir::storage::packs {
 
@@ -25,17 +26,6 @@ enum class Column : std::uint8_t {};
 inline constexpr std::size_t kRequiredColumns = 32;
 /// With the optional ones that this build knows.
 inline constexpr std::size_t kColumns = kRequiredColumns + 1;
-
-inline constexpr std::size_t kVarintBytesMax = 10;
-/// Requires room for kVarintBytesMax. Returns the end of what it has written.
-[[nodiscard]] inline char* write_varint(char* out, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7U) { *out++ = static_cast<char>(value | 0x80U); }
-  *out++ = static_cast<char>(value);
-  return out;
-}
-void append_varint(std::string& out, std::uint64_t value);
-/// Takes a number off the front of `in`; nullopt if none stands there.
-[[nodiscard]] std::optional<std::uint64_t> take_varint(std::string_view& in);
 
 /// Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ..., so that a small step back is a small number too.
 [[nodiscard]] constexpr std::uint64_t zigzag(std::uint64_t difference) {
@@ -57,8 +47,8 @@ class ColumnWriter {
   [[gnu::always_inline]] void number(Column column, std::uint64_t value) {
     Values& values = columns_[std::to_underlying(column)];
     values.is_used |= value != 0;
-    char* const begin = values.room_for(kVarintBytesMax);
-    grown(values, static_cast<std::size_t>(write_varint(begin, value) - begin));
+    char* const begin = values.room_for(values::kVarintBytesMax);
+    grown(values, static_cast<std::size_t>(values::write_varint(begin, value) - begin));
   }
   /// For a number that is close to that of the row before.
   [[gnu::always_inline]] void delta(Column column, std::uint64_t value) {

@@ -9,6 +9,7 @@
 #include "storage/row_format.hpp"
 #include "values/partition_name.hpp"
 #include "values/stored_header.hpp"
+#include "values/varint.hpp"
 
 namespace weir::storage::packs {
 namespace {
@@ -176,7 +177,7 @@ void write_fields(ColumnWriter& block, const Row& row) {
 }
 
 std::optional<std::string_view> take_text(std::string_view& in) {
-  const auto size = take_varint(in);
+  const auto size = values::take_varint(in);
   if (!size || *size > in.size()) { return std::nullopt; }
   const std::string_view text = in.substr(0, *size);
   in.remove_prefix(*size);
@@ -196,7 +197,7 @@ std::expected<void, Error> each_header(std::string_view encoded, auto take) {
 
 void append_header(std::string& encoded, const Header& header) {
   for (const std::string_view text : {header.first, header.second}) {
-    append_varint(encoded, text.size());
+    values::append_varint(encoded, text.size());
     encoded += text;
   }
 }

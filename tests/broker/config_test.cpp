@@ -262,7 +262,7 @@ TEST(Config, AFileMayComeFromWindows) {
 }
 
 TEST(Config, AFolderForDataThatLostItsWayThroughAShellIsRefused) {
-  EXPECT_THAT(error_of({}, {{"WEIR_DATA", "\"/no/such/folder\""}}), HasSubstr("use /no/such/folder"));
+  EXPECT_THAT(error_of({}, {{"WEIR_DATA", "\"/no/such/folder\""}}), HasSubstr("it has quotes around it"));
   EXPECT_THAT(error_of({{"data", "/no/such/folder\r"}}), HasSubstr("blanks around it"));
   EXPECT_EQ(error_of({{"data", "/no/such folder"}}), "(no error)");
   for (const char* folder : {"~/no-such-folder", "$HOME/no-such-folder", "file:///no/such/folder", "C:\\no\\such"}) {

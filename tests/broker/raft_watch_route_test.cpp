@@ -110,7 +110,8 @@ TEST(RaftWatchRoute, ShowsAClusterOfOneAsWell) {
 
 TEST(RaftWatchRoute, RefusesWhatItDoesNotUnderstand) {
   const TestBroker broker;
-  for (const char* query : {"?since=soon", "?since=", "?cluster=maybe", "?fine=2", "?nonsense=1"}) {
+  for (const char* query :
+       {"?since=soon", "?since=", "?since=1797559226", "?cluster=maybe", "?fine=2", "?nonsense=1"}) {
     const Reply reply = ask(broker, "GET /v1/raft/watch" + std::string(query));
     EXPECT_EQ(reply.status, 400U) << query << ' ' << reply.body;
   }

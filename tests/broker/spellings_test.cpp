@@ -18,7 +18,6 @@
 #include "clients/cpp/endpoint.hpp"
 #include "values/address.hpp"
 #include "values/quantity.hpp"
-#include "values/text_file.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
 
@@ -125,15 +124,8 @@ TEST(Spellings, OfSizes) {
                       {"1TiB", "1024GiB"},
                       {"1.5GiB", "1536MiB"},
                       {" 8MiB\r", "8MiB"},
-                      {"\"8MiB\"", "8MiB"},
                       {"100 bytes", "100"},
-                      {"8\xc2\xa0MB", "8000000"},
                       {"1000000000.0", "1000000000"},
-                      {"1e9", "1000000000"},
-                      {"1.5E+09", "1500000000"},
-                      {"1e", ""},
-                      {"1e99", ""},
-                      {"1e-3", ""},
                       {"Off", "off"},
                       {"false", "off"},
                       {"63", ""},
@@ -175,7 +167,6 @@ TEST(Spellings, OfCounts) {
       json_place("count", &wire::TopicSettings::count, [](std::uint64_t count) { return std::to_string(count); }));
   expect_all(places, {{"1000", "1000"},
                       {"1000.0", "1000"},
-                      {"1e3", "1000"},
                       {" 1000 ", "1000"},
                       {"off", "off"},
                       {"0", ""},
@@ -183,6 +174,26 @@ TEST(Spellings, OfCounts) {
                       {"1.000", ""},
                       {"1k", ""},
                       {"-5", ""}});
+}
+
+TEST(Spellings, OtherNotationsOfNumbersAreRefusedWithTheRule) {
+  for (const Place& place : places_of("retention.count")) {
+    for (const char* text : {"1e3", "1.5E+09", "1.000", "1,000"}) {
+      EXPECT_THAT(place.read(text).error, HasSubstr("no exponent or separator")) << place.name << ' ' << text;
+    }
+  }
+}
+
+TEST(Spellings, QuotesAndInvisibleCharactersAreNamed) {
+  for (const char* key : {"retention.bytes", "jwt.audience", "jwt.require", "bucket.kms_key"}) {
+    for (const Place& place : places_of(key)) {
+      for (const char* text : {"\"8MiB\"", "'a, b'", "a,\"b\"", "\"\""}) {
+        EXPECT_THAT(place.read(text).error, HasSubstr("it has quotes around it")) << key << ' ' << text;
+      }
+      EXPECT_THAT(place.read("8MiB\xe2\x80\x8b").error, HasSubstr("invisible character <U+200B>")) << key;
+    }
+  }
+  EXPECT_THAT(values::parse_size("8\xc2\xa0MB", values::kSizeMax).error(), EndsWith("not '8<U+00A0>MB'"));
 }
 
 TEST(Spellings, AnEmptyValueIsNoValue) {
@@ -253,7 +264,6 @@ TEST(Spellings, OfAddresses) {
                       {" 127.0.0.1:7499\r\n", "127.0.0.1:7499"},
                       {"http://127.0.0.1:7499/", "127.0.0.1:7499"},
                       {"[::1]:7499", "[::1]:7499"},
-                      {"'127.0.0.1:7499'", "127.0.0.1:7499"},
                       {"127.0.0.1", ""},
                       {"7499", ""},
                       {":7499", ""},
@@ -264,11 +274,8 @@ TEST(Spellings, OfAddresses) {
 
 TEST(Spellings, OfLists) {
   const std::vector<std::string> both{"127.0.0.1:1", "127.0.0.1:2"};
-  for (const char* text :
-       {"127.0.0.1:1,127.0.0.1:2", "127.0.0.1:1, 127.0.0.1:2,", "127.0.0.1:1;127.0.0.1:2", "127.0.0.1:1 127.0.0.1:2",
-        "\xef\xbb\xbf"
-        "127.0.0.1:1\r\n127.0.0.1:2\r\n",
-        "\"127.0.0.1:1\",\"127.0.0.1:2\""}) {
+  for (const char* text : {"127.0.0.1:1,127.0.0.1:2", "127.0.0.1:1, 127.0.0.1:2,", "127.0.0.1:1;127.0.0.1:2",
+                           "127.0.0.1:1 127.0.0.1:2", "127.0.0.1:1\r\n127.0.0.1:2\r\n"}) {
     EXPECT_EQ(values::split_list(text), both) << text;
     EXPECT_EQ(client::parse_endpoints(text)->size(), 2U) << text;
   }
@@ -292,17 +299,14 @@ std::optional<std::uint64_t> time_of(const std::string& text) {
 TEST(Spellings, OfPointsInTime) {
   const std::vector<Spelling> table{{"2026-11-20T22:50:01.123Z", "2026-11-20T22:50:01.123Z"},
                                     {"2026-11-20T23:50:01.123999+01:00", "2026-11-20T22:50:01.123Z"},
-                                    {"2026-11-20T23:50:01,1+0100", "2026-11-20T22:50:01.100Z"},
+                                    {"2026-11-20T23:50:01.1+0100", "2026-11-20T22:50:01.100Z"},
                                     {"2026-11-20t23:50+01", "2026-11-20T22:50:00.000Z"},
                                     {"2026-11-20 22:50:01Z", "2026-11-20T22:50:01.000Z"},
                                     {"2026-11-20+22:50:01Z", "2026-11-20T22:50:01.000Z"},
-                                    {"2026-11-20T23:50:01 01:00", "2026-11-20T22:50:01.000Z"},
-                                    {"2026-11-20 22:50:01 UTC", "2026-11-20T22:50:01.000Z"},
-                                    {"2026-11-20 21:50:01 -0100", "2026-11-20T22:50:01.000Z"},
+                                    {"2026-11-20 21:50-0100", "2026-11-20T22:50:00.000Z"},
                                     {"2026-12-18", "2026-12-18T00:00:00.000Z"},
                                     {"1h30m", "2027-01-15T06:30:00.000Z"},
                                     {"-1h", "2027-01-15T07:00:00.000Z"},
-                                    {"2026-11-20T23:50+01:00[Europe/Berlin]", "2026-11-20T22:50:00.000Z"},
                                     {"1 day", "2027-01-14T08:00:00.000Z"}};
   for (const Spelling& row : table) {
     const auto time = time_of(row.text);
@@ -312,7 +316,8 @@ TEST(Spellings, OfPointsInTime) {
   for (const char* text :
        {"", "2026-11-20T22:50:01", "2026-13-20T22:50:01Z", "2026-02-30T00:00:00Z", "2026-11-20T24:00:00Z",
         "2026-11-20T22:50:01.Z", "1969-12-31T23:59:59Z", "2026-11-20T22:50:01Zx", "2026-11-20T22:50[Europe/Berlin]",
-        "2026-11-20[Europe/Berlin]", "20.11.2026", "11/20/2026"}) {
+        "2026-11-20T23:50+01:00[Europe/Berlin]", "2026-11-20 22:50:01 UTC", "2026-11-20T23:50:01 01:00", "20.11.2026",
+        "11/20/2026"}) {
     EXPECT_FALSE(values::parse_time(text)) << text;
     EXPECT_FALSE(time_of(text)) << text;
   }
@@ -330,34 +335,19 @@ TEST(Spellings, OfPlacesToBegin) {
 
 TEST(Spellings, SecondsSince1970AreNoOffsets) {
   http::Request request;
-  for (const char* query : {"from=1797559226", "from=1797559226000", "until=1797559226"}) {
+  for (const char* query : {"from=1797559226", "from=1797559226000", "from=1797559226000000", "until=1797559226"}) {
     request.query = query;
     const auto plan = http::parse_read(request, "a", {}, 0);
     ASSERT_TRUE(plan) << plan.error().detail;
     const auto checked = check_offsets(*plan, Offset{1});
     ASSERT_FALSE(checked) << query;
-    EXPECT_THAT(checked.error(), HasSubstr("2026-12-18T02:00:26"));
-    EXPECT_TRUE(check_offsets(*plan, Offset{1'797'559'226'000})) << "a topic may have so many";
+    EXPECT_THAT(checked.error(), HasSubstr("if it is a time"));
+    EXPECT_TRUE(check_offsets(*plan, Offset{1'797'559'226'000'000})) << "a topic may have so many";
   }
   for (const char* query : {"from=5000", "from=9007199254740991", "until=9007199254740991"}) {
     request.query = query;
     EXPECT_TRUE(check_offsets(*http::parse_read(request, "a", {}, 0), Offset{1})) << query;
   }
-}
-
-TEST(TextFile, ForeignEncodingsAreNamed) {
-  using namespace std::string_literals;
-  EXPECT_EQ(values::as_utf8("\xef\xbb\xbf"
-                            "a = 1"),
-            "a = 1");
-  EXPECT_EQ(values::as_utf8("caf\xc3\xa9"), "caf\xc3\xa9");
-  EXPECT_THAT(values::as_utf8("\xff\xfe"
-                              "a\0b\0"s)
-                  .error(),
-              HasSubstr("iconv -f UTF-16"));
-  EXPECT_THAT(values::as_utf8("a\0b\0c\0\n\0"s).error(), HasSubstr("iconv -f UTF-16LE"));
-  EXPECT_THAT(values::as_utf8("\0a\0b\0c"s).error(), HasSubstr("iconv -f UTF-16BE"));
-  EXPECT_THAT(values::as_utf8("caf\xe9").error(), HasSubstr("byte 3 is not UTF-8"));
 }
 
 }  // namespace

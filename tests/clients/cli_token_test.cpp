@@ -113,8 +113,7 @@ TEST(CliTokenShown, AFlagGoesBeforeTheEnvironment) {
 TEST(CliTokenShown, AFileIsReadAsPeopleSaveIt) {
   const FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.body = R"({"topics":[]})"}; });
   const std::string good = kAppToken;
-  for (const std::string& text :
-       {good, good + "\n", good + "\r\n", "\xEF\xBB\xBF" + good, "  " + good + " \n\n", "\"" + good + "\""}) {
+  for (const std::string& text : {good, good + "\n", good + "\r\n", "\xEF\xBB\xBF" + good, "  " + good + " \n\n"}) {
     const InputFile file(text);
     EXPECT_EQ(run_cli_at(broker.endpoint(), "topic", {"ls", "--token-file", file.name()}).code, 0) << text;
   }
@@ -134,6 +133,7 @@ TEST(CliTokenShown, AFileWithoutATokenIsNamedAndNotQuoted) {
   const std::vector<std::pair<std::string, std::string>> files{
       {wide, "iconv -f UTF-16"},
       {"", "is empty"},
+      {'"' + std::string(kAppToken) + '"', "it has quotes around it"},
       {std::string(kAppToken) + "\n" + kAppToken, "holds more than a token"},
       {std::string(40'000, 'x'), "is too large"}};
   for (const auto& [text, reason] : files) {

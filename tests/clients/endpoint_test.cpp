@@ -15,7 +15,7 @@ TEST(EndpointText, HttpsMeansTlsAndPort443UnlessAnotherIsNamed) {
                                                                {"HTTPS://a.example/", "https://a.example:443"},
                                                                {"https://a.example:7400/", "https://a.example:7400"},
                                                                {"https://[::1]", "https://[::1]:443"},
-                                                               {" 'https://[::1]:7400' ", "https://[::1]:7400"}};
+                                                               {" https://[::1]:7400 ", "https://[::1]:7400"}};
   for (const auto& [text, shown] : table) {
     const auto endpoint = parse_endpoint(text);
     ASSERT_TRUE(endpoint) << endpoint.error().text;
@@ -23,6 +23,7 @@ TEST(EndpointText, HttpsMeansTlsAndPort443UnlessAnotherIsNamed) {
     EXPECT_EQ(endpoint->text(), shown) << text;
   }
   EXPECT_EQ(parse_endpoint("https://[::1]")->address(), "[::1]:443");
+  EXPECT_THAT(parse_endpoint("'https://[::1]:7400'").error().text, HasSubstr("is not HOST:PORT"));
 }
 
 TEST(EndpointText, WithoutHttpsItStaysPlain) {

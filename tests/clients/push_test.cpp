@@ -29,7 +29,7 @@ TEST(Push, ReadsSecretsAsPeopleSaveThem) {
   const std::string expected = signature("whsec_" + key + "=");
   EXPECT_TRUE(expected.starts_with("v1,")) << expected;
   EXPECT_EQ(signature("\xEF\xBB\xBFwhsec_" + key + "=\r\n"), expected);
-  EXPECT_EQ(signature("\"whsec_" + key + "\"\n"), expected);
+  EXPECT_TRUE(signature("\"whsec_" + key + "\"\n").contains("it has quotes around it"));
   EXPECT_EQ(signature(key + "=\nwhsec_" + key + "\n"), expected + ' ' + expected);
   for (const std::string& bytes : {std::string("\n"), std::string("whsec_AAAA"), "whsec_" + key + "!"}) {
     EXPECT_TRUE(signature(bytes).starts_with("error: ")) << bytes;

@@ -33,23 +33,14 @@ std::string key_set_of(std::string_view jwks) {
   return R"({"keys":[)" + std::string(jwks) + "]}";
 }
 
-std::string base64url_of(std::string_view bytes) {
-  std::string text;
-  values::append_base64(text, bytes);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  std::erase(text, '=');
-  return text;
-}
-
 /// A mutated token would fail at its signature, and never reach the parser of claims.
 std::string hmac_signed(std::string_view header, std::string_view claims) {
-  const std::string message = base64url_of(header) + '.' + base64url_of(claims);
+  const std::string message = values::encode_base64url(header) + '.' + values::encode_base64url(claims);
   std::array<char, 32> mac{};
   HMAC(EVP_sha256(), kSigningSecret.data(), static_cast<int>(kSigningSecret.size()),
        reinterpret_cast<const unsigned char*>(message.data()), message.size(),
        reinterpret_cast<unsigned char*>(mac.data()), nullptr);
-  return message + '.' + base64url_of({mac.data(), mac.size()});
+  return message + '.' + values::encode_base64url({mac.data(), mac.size()});
 }
 
 const broker::JwtRules& rules_with_secret() {

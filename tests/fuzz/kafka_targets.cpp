@@ -122,7 +122,7 @@ std::vector<std::string> wrapped_batches(const std::string& batch) {
   const std::string records = batch.substr(kafka::kBatchHeadBytes);
   const auto size = static_cast<std::uint32_t>(records.size());
   std::string block;
-  kafka::append_unsigned_varint(block, size);
+  values::append_varint(block, size);
   block += "\xf0"s + static_cast<char>(size - 1) + records;
   std::string java = "\x82SNAPPY\0\0\0\0\1\0\0\0\1"s;
   kafka::append_number(java, static_cast<std::uint32_t>(block.size()));

@@ -40,12 +40,12 @@ class ForgedPack {
 
  private:
   static std::string_view take_block(std::string_view& input) {
-    const std::uint64_t size = packs::take_varint(input).value_or(0);
+    const std::uint64_t size = values::take_varint(input).value_or(0);
     const std::string_view block = input.substr(0, size);
     input.remove_prefix(block.size());
     return block;
   }
-  static std::uint64_t count_of(std::string_view block) { return packs::take_varint(block).value_or(0); }
+  static std::uint64_t count_of(std::string_view block) { return values::take_varint(block).value_or(0); }
   packs::BlockHandle append(std::string_view raw) {
     const std::string stored = compressor_.compress({.bytes = std::string(raw), .column_ends = {}}).value();
     file_ += stored;
@@ -128,7 +128,7 @@ void run_pack(std::string_view bytes) {
 std::vector<std::string> pack_seeds() {
   std::string blocks;
   for (const std::string& block : sample_blocks()) {
-    packs::append_varint(blocks, block.size());
+    values::append_varint(blocks, block.size());
     blocks += block;
   }
   promise(packs::open_and_check(ForgedPack(blocks).file()).has_value(), "the seed is a whole pack");

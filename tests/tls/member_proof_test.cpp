@@ -206,7 +206,7 @@ TEST_F(SharedSecrets, FilesAreReadAsPeopleWriteThem) {
       base64,
       base64.substr(0, 43),
       hex,
-      "\xef\xbb\xbf# ours\r\n\r\n \"" + base64 + "\" \r\n",
+      "\xef\xbb\xbf# ours\r\n\r\n " + base64 + " \r\n",
       "000102030405060708090A0B0C0D0E0F101112131415161718191A1B1C1D1E1F # since May\n",
   };
   for (const std::string& text : spellings) {
@@ -223,6 +223,7 @@ TEST_F(SharedSecrets, ABadFileIsRefusedAndNotRepeated) {
   EXPECT_THAT(why("abcdabcdabcd"), AllOf(HasSubstr("line 1 holds 6 bytes"), Not(HasSubstr("abcd"))));
   EXPECT_THAT(why(kOldSecret + "\nnot a secret!"), AllOf(HasSubstr("line 2 is neither"), Not(HasSubstr("not a"))));
   EXPECT_THAT(why(std::string(63, 'a')), HasSubstr("line 1 is neither")) << "a digit is missing";
+  EXPECT_THAT(why('"' + kOldSecret + '"'), HasSubstr("line 1: it has quotes around it"));
   EXPECT_THAT(why(good + kOldSecret), HasSubstr("line 3 is one secret too many"));
   EXPECT_THAT(why("# none\n"), HasSubstr("holds no secret; make one with: weir secret create FILE"));
   EXPECT_THAT(why(std::string(5000, 'a')), HasSubstr("too large"));

@@ -15,6 +15,9 @@ TEST(Outgoing, ReadsUrls) {
   EXPECT_TRUE(url.is_tls);
   EXPECT_EQ(url.server.text() + ' ' + url.authority + ' ' + url.target, "[::1]:443 [::1] /?a=b");
   EXPECT_EQ(values::parse_url("http://localhost/a").value().server.text(), "localhost:80");
+  EXPECT_EQ(values::parse_url("http://127.0.0.1.example:81/?a[]=1").value().server.text(), "127.0.0.1.example:81");
+  const values::Url proxy = values::parse_url("http://u:p%40@localhost/a@b", values::UserInfo::allowed).value();
+  EXPECT_EQ(proxy.user_info + ' ' + proxy.authority + ' ' + proxy.target, "u:p%40 localhost /a@b");
   for (const char* text : {"", "localhost/a", "ftp://localhost", "http://", "http://:80", "http://u:p@localhost",
                            "http://localhost:0", "http://localhost/a b", "http://localhost/a\r\nb"}) {
     EXPECT_FALSE(values::parse_url(text)) << text;

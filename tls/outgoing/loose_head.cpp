@@ -8,16 +8,10 @@
 namespace weir::outgoing {
 namespace {
 
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 /// 0 if the line is no status line.
 unsigned status_in(std::string_view line) {
   if (values::lower(line.substr(0, 5)) != "http/") { return 0; }
-  const std::string_view rest = without_blanks(line.substr(std::min(line.find_first_of(" \t"), line.size())));
+  const std::string_view rest = values::trim(line.substr(std::min(line.find_first_of(" \t"), line.size())));
   unsigned status = 0;
   const char* const end = std::from_chars(rest.data(), rest.data() + rest.size(), status).ptr;
   return end == rest.data() + 3 && status >= 100 ? status : 0;
@@ -29,7 +23,7 @@ std::optional<LooseHead> parse_loose_head(std::string_view bytes) {
   std::optional<LooseHead> loose;
   std::size_t begin = 0;
   for (std::size_t end = bytes.find('\n'); end != std::string_view::npos; end = bytes.find('\n', begin)) {
-    const std::string_view line = without_blanks(bytes.substr(begin, end - begin));
+    const std::string_view line = values::trim(bytes.substr(begin, end - begin));
     begin = end + 1;
     if (!loose) {
       if (!line.empty()) { loose = LooseHead{.head = {.status = status_in(line)}}; }
@@ -37,7 +31,7 @@ std::optional<LooseHead> parse_loose_head(std::string_view bytes) {
       loose->size = begin;
       break;
     } else if (const std::size_t colon = line.find(':'); colon != std::string_view::npos) {
-      loose->head.headers.emplace_back(without_blanks(line.substr(0, colon)), without_blanks(line.substr(colon + 1)));
+      loose->head.headers.emplace_back(values::trim(line.substr(0, colon)), values::trim(line.substr(colon + 1)));
     }
   }
   return loose;

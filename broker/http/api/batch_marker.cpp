@@ -8,6 +8,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "storage/random_id.hpp"
 #include "values/event_marks.hpp"
+#include "values/hex.hpp"
 
 namespace weir::broker::http {
 
@@ -34,11 +35,7 @@ bool appears_at_once(std::string_view event) {
 
 BatchMarker::BatchMarker(std::span<const std::string_view> events)
     : count_(static_cast<std::size_t>(std::ranges::count_if(events, appears_at_once))) {
-  if (count_ < 2) { return; }
-  constexpr std::string_view kIdAlphabet = "0123456789abcdef";
-  for (std::uint64_t id = new_batch_id(); text_.size() < kBatchIdDigits; id /= kIdAlphabet.size()) {
-    text_ += kIdAlphabet[id % kIdAlphabet.size()];
-  }
+  if (count_ > 1) { text_ = values::hex(new_batch_id(), kBatchIdDigits); }
 }
 
 void BatchMarker::mark(wire::EventView& event) {

@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "broker/http/message/media_type.hpp"
+#include "values/percent.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
 
@@ -63,14 +64,6 @@ bool is_timestamp(std::string_view text) {
   return two_digits(text, 17) <= (may_leap ? 60 : 59);
 }
 
-void append_percent_encoded(std::string& out, std::string_view bytes) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    out += {'%', kHex[byte >> 4U], kHex[byte & 0xfU]};
-  }
-}
-
 /// Percent-encodes the characters for which `is_kept` is false, and bytes that are not UTF-8.
 std::string percent_encoded(std::string_view text, bool (*is_kept)(char32_t)) {
   std::string encoded;
@@ -83,7 +76,7 @@ std::string percent_encoded(std::string_view text, bool (*is_kept)(char32_t)) {
     if (size > 0 && is_kept(code)) {
       encoded += character;
     } else {
-      append_percent_encoded(encoded, character);
+      for (const char byte : character) { values::append_percent_encoded(encoded, byte); }
     }
     text.remove_prefix(character.size());
   }
@@ -148,10 +141,7 @@ std::string as_cloud_string(std::string_view text) {
 
 std::string as_uri_reference(std::string_view text) {
   if (boost::urls::parse_uri_reference(text).has_value()) { return std::string(text); }
-  return percent_encoded(text, [](char32_t c) {
-    const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    return is_letter || (c >= '0' && c <= '9') || std::u32string_view(U"-._~/").contains(c);
-  });
+  return values::percent_encoded(text, "/");
 }
 
 std::string header_value(std::string_view value) {

@@ -16,6 +16,7 @@
 #include "broker/service/write/header_limits.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/base64.hpp"
+#include "values/percent.hpp"
 #include "values/stored_header.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"
@@ -82,7 +83,7 @@ std::unexpected<std::string> occurs_twice(std::string_view name) {
 /// CloudEvents headers are percent-encoded, and may be quoted (HTTP binding §3.1.3.2).
 std::string cloud_event_value(const Request& request, std::string_view value) {
   const std::string text = request.field("ce-specversion") ? unquoted_header_value(value) : std::string(value);
-  return percent_decoded(text).value_or(text);
+  return values::percent_decoded(text).value_or(text);
 }
 
 /// Takes the first of ?id=, Weir-Id, Idempotency-Key and ce-id.

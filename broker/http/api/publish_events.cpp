@@ -251,8 +251,8 @@ Added EventAdder::reject(std::uint32_t line, Failure failure) {
 
 template <class AddLine>
 Added EventAdder::for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one) {
-  if (const std::string why = values::foreign_encoding(text); !why.empty()) {
-    return refuse("the body cannot be read in lines: " + why);
+  if (const auto checked = values::check_lines(text); !checked) {
+    return refuse("the body cannot be read in lines: " + checked.error());
   }
   values::LineScanner scanner(syntax);
   for (std::uint32_t next_number = 1; !text.empty() && builder_.fits();) {

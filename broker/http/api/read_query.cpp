@@ -112,7 +112,7 @@ Taken take_backward_range(ReadQuery& plan, const Query& query, std::uint64_t now
   if (query.get("until")) { return refuse("order=desc takes no until: it begins at from, and ends at limit"); }
   plan.from = FromLatest{};
   const std::string_view given = query.get("from").value_or("latest");
-  if (const std::string_view text = values::bare(given); text.starts_with(kBefore)) {
+  if (const std::string_view text = values::trim(given); text.starts_with(kBefore)) {
     const auto cursor = parse_cursor(text.substr(kBefore.size()));
     if (!cursor) { return refuse("the text after 'before:' is not a valid cursor"); }
     plan.until = UntilCursor{.epoch = cursor->epoch, .position = std::max(cursor->position, Position{1}).prev()};
@@ -239,7 +239,7 @@ CursorForm cursor_form_of(const Request& request) {
 }
 
 std::expected<From, std::string> parse_from(std::string_view given, std::uint64_t now_ms) {
-  const std::string_view text = values::bare(given);
+  const std::string_view text = values::trim(given);
   const std::string word = values::word(text);
   if (word == "earliest") { return FromEarliest{}; }
   if (word == "latest") { return FromLatest{}; }

@@ -7,6 +7,7 @@
 
 #include "broker/http/text/json_text.hpp"
 #include "values/json_slices.hpp"
+#include "values/percent.hpp"
 #include "values/secret.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
@@ -123,7 +124,7 @@ std::string field_of_form(std::string_view form, std::string_view name) {
   const auto decoded = [](std::string_view sent) {
     std::string text(sent);
     std::ranges::replace(text, '+', ' ');
-    return percent_decoded(text).value_or("");
+    return values::percent_decoded(text).value_or("");
   };
   while (!form.empty()) {
     const std::string_view field = form.substr(0, form.find('&'));
@@ -188,6 +189,7 @@ std::expected<std::string, std::string> check_id_place(std::string_view text) {
 
 std::expected<std::string, std::string> check_kept_name(std::string_view text) {
   std::string name = to_lower(trim(text));
+  if (name.contains('\'')) { return std::unexpected("keep: write the names of headers without quotes"); }
   if (auto checked = check_header_name(name); !checked) { return std::unexpected("keep: " + checked.error()); }
   return name;
 }

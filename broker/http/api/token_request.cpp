@@ -1,6 +1,7 @@
 #include "broker/http/api/token_request.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "broker/http/message/bearer.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/access/rights.hpp"
+#include "values/hex.hpp"
 #include "values/quantity.hpp"
 #include "values/rate.hpp"
 #include "values/secret.hpp"
@@ -60,14 +62,11 @@ Taken take_rate(wire::PublishRate& rate, const JsonMember& member) {
 }
 
 Taken take_digest(wire::TokenDigest& digest, std::string_view value) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  const std::string text = json_kind(value) == JsonKind::string ? to_lower(json_unquoted(value)) : std::string{};
-  if (text.size() != 2 * digest.size() || text.find_first_not_of(kDigits) != std::string::npos) {
+  const auto bytes = json_kind(value) == JsonKind::string ? values::decode_hex(json_unquoted(value)) : std::nullopt;
+  if (!bytes || bytes->size() != digest.size()) {
     return refuse("'digest' must be the SHA-256 of the whole token, as 64 hexadecimal digits");
   }
-  for (std::size_t i = 0; i < digest.size(); ++i) {
-    digest[i] = static_cast<std::uint8_t>(16 * kDigits.find(text[2 * i]) + kDigits.find(text[2 * i + 1]));
-  }
+  std::memcpy(digest.data(), bytes->data(), digest.size());
   // In the log, zeros stand for "no token".
   if (digest == wire::TokenDigest{}) { return refuse("'digest' must be the SHA-256 of the whole token"); }
   return {};

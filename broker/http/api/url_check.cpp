@@ -8,6 +8,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/service/access/authorize.hpp"
+#include "values/percent.hpp"
 
 namespace weir::broker::http {
 
@@ -29,7 +30,7 @@ std::optional<std::string_view> sent_parameter(std::string_view query, std::stri
 /// Nothing unless it is short, printable ASCII.
 std::optional<std::string> challenge_text(std::string sent) {
   std::ranges::replace(sent, '+', ' ');
-  auto text = percent_decoded(sent);
+  auto text = values::percent_decoded(sent);
   const auto is_printable = [](char c) { return c >= ' ' && c <= '~'; };
   if (!text || text->size() > kUrlChallengeBytesMax || !std::ranges::all_of(*text, is_printable)) {
     return std::nullopt;

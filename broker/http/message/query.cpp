@@ -1,27 +1,11 @@
 #include "broker/http/message/query.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
-namespace weir::broker::http {
+#include "values/percent.hpp"
 
-std::optional<std::string> percent_decoded(std::string_view text) {
-  std::string decoded;
-  decoded.reserve(text.size());
-  while (true) {
-    const auto percent = text.find('%');
-    decoded += text.substr(0, percent);
-    if (percent == std::string_view::npos) { return decoded; }
-    text.remove_prefix(percent);
-    unsigned value = 0;
-    if (text.size() < 3) { return std::nullopt; }
-    const auto [end, ec] = std::from_chars(text.data() + 1, text.data() + 3, value, 16);
-    if (ec != std::errc{} || end != text.data() + 3) { return std::nullopt; }
-    decoded += static_cast<char>(static_cast<unsigned char>(value));
-    text.remove_prefix(3);
-  }
-}
+namespace weir::broker::http {
 
 namespace {
 
@@ -30,7 +14,7 @@ std::string form_text(std::string_view sent) {
   if (!sent.contains('+')) { return {}; }
   std::string blanks(sent);
   std::ranges::replace(blanks, '+', ' ');
-  return percent_decoded(blanks).value_or("");
+  return values::percent_decoded(blanks).value_or("");
 }
 
 }  // namespace
@@ -45,9 +29,9 @@ std::expected<Query, values::InputError> Query::parse(std::string_view text,
     text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
     if (part.empty()) { continue; }
     const auto equals = part.find('=');
-    auto name = percent_decoded(part.substr(0, equals));
+    auto name = values::percent_decoded(part.substr(0, equals));
     const std::string_view sent = equals == std::string_view::npos ? std::string_view{} : part.substr(equals + 1);
-    auto value = percent_decoded(sent);
+    auto value = values::percent_decoded(sent);
     if (!name || !value) { return std::unexpected("the query has a '%' that is not followed by two hex digits"); }
     if (std::ranges::find(known, *name) == known.end()) {
       std::string error = "unknown parameter '" + *name + "'; this route knows";

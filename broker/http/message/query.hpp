@@ -14,9 +14,6 @@
 
 namespace weir::broker::http {
 
-/// Decodes %XX once and keeps '+', as paths and patterns need. nullopt: a '%' without two hexadecimal digits.
-[[nodiscard]] std::optional<std::string> percent_decoded(std::string_view text);
-
 /// The meaning of '+' in text values. Every urlencode() writes a space as '+', and a plus sign as `%2B`.
 enum class Plus : std::uint8_t { blank = 1, itself = 2 };
 

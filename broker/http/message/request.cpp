@@ -5,6 +5,8 @@
 #include <ranges>
 #include <utility>
 
+#include "values/trim.hpp"
+
 namespace weir::broker::http {
 
 namespace {
@@ -50,10 +52,7 @@ bool equal_ignoring_case(std::string_view a, std::string_view b) {
 }
 
 std::string_view trim(std::string_view text) {
-  const auto is_blank = [](char c) { return c == ' ' || c == '\t'; };
-  while (!text.empty() && is_blank(text.front())) { text.remove_prefix(1); }
-  while (!text.empty() && is_blank(text.back())) { text.remove_suffix(1); }
-  return text;
+  return values::trim(text, values::Blanks::in_line);
 }
 
 bool is_token(std::string_view text) {

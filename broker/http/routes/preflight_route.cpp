@@ -7,6 +7,7 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/cors.hpp"
 #include "broker/http/message/query.hpp"
+#include "values/percent.hpp"
 
 namespace weir::broker::http {
 
@@ -17,7 +18,7 @@ constexpr std::string_view kEventsPath = "/v1/events/";
 /// Tells a sender that it may deliver here (CloudEvents, "HTTP 1.1 Web Hooks for Event Delivery", §4). That needs no
 /// token and grants nothing: each delivery is authorized.
 Response webhook_consent(std::string_view topic_in_path) {
-  if (auto checked = check_topic(percent_decoded(topic_in_path).value_or("%")); !checked) {
+  if (auto checked = check_topic(values::percent_decoded(topic_in_path).value_or("%")); !checked) {
     return to_response(bad_request(std::move(checked.error())));
   }
   Response response{.status = 200};

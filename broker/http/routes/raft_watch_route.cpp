@@ -46,7 +46,8 @@ struct WatchPlan {
 
 std::optional<std::uint64_t> parse_since_us(std::string_view text, std::uint64_t now_ms) {
   if (const auto number = parse_unsigned(text)) {
-    return values::as_epoch_ms(*number).transform([](std::uint64_t ms) { return ms * 1000; });
+    // An event's `time` is in microseconds, and so has 16 digits. Any other unit would silently mean another year.
+    return text.size() == 16 ? number : std::nullopt;
   }
   if (const auto ago = values::parse_span_ms(text)) { return (now_ms - std::min(now_ms, *ago)) * 1000; }
   return values::parse_time(text).transform([](std::uint64_t ms) { return ms * 1000; });
@@ -79,7 +80,7 @@ std::expected<WatchPlan, Failure> parse_watch(const Request& request) {
     if (!plan.since_us) {
       return std::unexpected(
           bad_request("since must be a duration such as 10m, a time such as 2026-11-20T08:00:00Z, "
-                      "or the `time` of an event, not " +
+                      "or the `time` of an event in microseconds, not " +
                       values::quoted(*since)));
     }
   }

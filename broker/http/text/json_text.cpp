@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/runtime/decimal.hpp"
+#include "values/hex.hpp"
 #include "values/json_slices.hpp"
 #include "values/little_endian.hpp"
 #include "values/utf8.hpp"
@@ -24,7 +25,6 @@ bool is_space(char c) {
 }
 
 void append_escaped(std::string& out, unsigned char c) {
-  constexpr std::string_view kHex = "0123456789abcdef";
   switch (c) {
     case '"':
       out += "\\\"";
@@ -42,9 +42,8 @@ void append_escaped(std::string& out, unsigned char c) {
       out += "\\t";
       break;
     default:
-      out += "\\u00";
-      out += kHex[c >> 4U];
-      out += kHex[c & 0xfU];
+      out += "\\u";
+      out += values::hex(c, 4);
   }
 }
 

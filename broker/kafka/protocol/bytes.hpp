@@ -5,12 +5,12 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
 #include "values/little_endian.hpp"
+#include "values/varint.hpp"
 
 namespace weir::broker::kafka {
 
@@ -34,13 +34,7 @@ class ByteReader {
     return bytes.empty() ? T{} : static_cast<T>(std::byteswap(little_endian::take<std::make_unsigned_t<T>>(bytes)));
   }
   [[nodiscard]] std::uint64_t unsigned_varint() {
-    std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-      const auto byte = static_cast<unsigned char>(rest_.front());
-      rest_.remove_prefix(1);
-      value |= std::uint64_t{byte & 0x7fU} << shift;
-      if (byte < 0x80) { return value; }
-    }
+    if (const auto value = values::take_varint(rest_)) { return *value; }
     fail();
     return 0;
   }
@@ -73,24 +67,12 @@ void store_number(std::string& out, std::size_t at, T value) {
   little_endian::store(&out[at], std::byteswap(static_cast<std::make_unsigned_t<T>>(value)));
 }
 
-/// Returns the end of what it has written.
-template <std::output_iterator<char> Out>
-Out put_unsigned_varint(Out at, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7U) { *at++ = static_cast<char>(value | 0x80U); }
-  *at++ = static_cast<char>(value);
-  return at;
-}
-
-inline void append_unsigned_varint(std::string& out, std::uint64_t value) {
-  put_unsigned_varint(std::back_inserter(out), value);
-}
-
 [[nodiscard]] constexpr std::uint64_t zigzag(std::int64_t value) {
   return (static_cast<std::uint64_t>(value) << 1U) ^ (value < 0 ? UINT64_MAX : 0);
 }
 
 [[nodiscard]] inline char* put_varint(char* at, std::int64_t value) {
-  return put_unsigned_varint(at, zigzag(value));
+  return values::write_varint(at, zigzag(value));
 }
 
 [[nodiscard]] constexpr std::size_t varint_size(std::int64_t value) {

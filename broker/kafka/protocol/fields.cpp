@@ -6,7 +6,7 @@ namespace weir::broker::kafka {
 
 void Fields::tags() {
   if (!version_.is_flexible) { return; }
-  if (out_ != nullptr) { return append_unsigned_varint(*out_, 0); }
+  if (out_ != nullptr) { return values::append_varint(*out_, 0); }
   for (std::uint64_t left = in_.unsigned_varint(); left > 0 && in_.intact(); --left) {
     static_cast<void>(in_.unsigned_varint());
     static_cast<void>(in_.take(in_.unsigned_varint()));
@@ -62,7 +62,7 @@ void Fields::field(Uuid& value) {
 
 std::int64_t Fields::claimed_length(std::int64_t value, Width width) {
   if (version_.is_flexible && out_ != nullptr) {
-    append_unsigned_varint(*out_, static_cast<std::uint64_t>(value + 1));
+    values::append_varint(*out_, static_cast<std::uint64_t>(value + 1));
   } else if (version_.is_flexible) {
     value = static_cast<std::int64_t>(in_.unsigned_varint() - 1);
   } else if (width == Width::text) {

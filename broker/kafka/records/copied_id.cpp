@@ -1,23 +1,19 @@
 #include "broker/kafka/records/copied_id.hpp"
 
 #include <algorithm>
-#include <ranges>
 #include <string_view>
 
 #include "broker/kafka/records/batch_format.hpp"
+#include "values/hex.hpp"
 
 namespace weir::broker::kafka {
 
 bool CopyMark::compute(const Record& record) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   const RecordHeader* const id = last_header(record.headers, kIdHeader);
   if (id == nullptr) { return false; }
   const RecordHeader* const source = last_header(record.headers, kSourceHeader);
-  std::uint64_t hash = wire::id_hash({}, source == nullptr ? std::string_view() : *source->value, *id->value).low;
-  for (char& digit : digits_ | std::views::reverse) {
-    digit = kDigits[hash % kDigits.size()];
-    hash /= kDigits.size();
-  }
+  values::write_hex(digits_,
+                    wire::id_hash({}, source == nullptr ? std::string_view() : *source->value, *id->value).low);
   return true;
 }
 

@@ -7,6 +7,7 @@
 
 #include "broker/service/access/jwt_claims.hpp"
 #include "broker/service/access/jwt_rights.hpp"
+#include "values/base64.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker {
@@ -48,7 +49,7 @@ std::expected<JwtParts, Failure> split_jwt(std::string_view token, const JwtRule
   const std::string_view message = token.substr(0, token.rfind('.'));
   auto header = JwtClaims::decode(message.substr(0, message.find('.')));
   auto claims = JwtClaims::decode(message.substr(message.find('.') + 1));
-  auto signature = decode_base64url(token.substr(message.size() + 1));
+  auto signature = values::decode_base64url(token.substr(message.size() + 1));
   if (!header || !signature) { return refuse_jwt("is malformed"); }
   if (!claims) { return refuse_jwt("has claims that are not a JSON object"); }
   if (header->contains("crit")) { return refuse_jwt("has a critical header that weir does not know"); }

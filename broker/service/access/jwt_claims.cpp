@@ -4,6 +4,7 @@
 #include <boost/json/parse.hpp>
 
 #include "broker/service/access/jwt_key.hpp"
+#include "values/base64.hpp"
 
 namespace weir::broker {
 namespace {
@@ -39,7 +40,7 @@ const boost::json::value* claim_at(const boost::json::object& claims, std::strin
 
 std::optional<JwtClaims> JwtClaims::decode(std::string_view encoded) {
   boost::system::error_code error;
-  boost::json::value value = boost::json::parse(decode_base64url(encoded).value_or(""), error);
+  boost::json::value value = boost::json::parse(values::decode_base64url(encoded).value_or(""), error);
   if (error || !value.is_object()) { return std::nullopt; }
   return JwtClaims(std::move(value.get_object()));
 }

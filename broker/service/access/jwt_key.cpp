@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "broker/service/access/openssl_values.hpp"
-#include "values/base64.hpp"
 #include "values/secret.hpp"
 #include "values/typed.hpp"
 
@@ -177,15 +176,6 @@ bool JwtKey::verifies(std::string_view algorithm, std::string_view message, std:
   const bool holds = is_signature_of(*named, public_.get(), message, signature);
   ERR_clear_error();  // TLS streams of this thread would take the errors for their own
   return holds;
-}
-
-std::optional<std::string> decode_base64url(std::string_view text) {
-  if (text.find_first_of("+/=") != std::string_view::npos) { return std::nullopt; }
-  std::string padded(text);
-  std::ranges::replace(padded, '-', '+');
-  std::ranges::replace(padded, '_', '/');
-  padded.append((4 - (padded.size() % 4)) % 4, '=');
-  return values::decode_base64(padded);
 }
 
 }  // namespace weir::broker

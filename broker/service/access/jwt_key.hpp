@@ -66,7 +66,4 @@ class JwtKey {
   std::shared_ptr<evp_pkey_st> public_;  ///< null for a secret
 };
 
-/// Base64url without padding (RFC 7515 §2). There is exactly one accepted text for any bytes.
-[[nodiscard]] std::optional<std::string> decode_base64url(std::string_view text);
-
 }  // namespace weir::broker

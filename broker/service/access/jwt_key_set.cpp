@@ -1,6 +1,8 @@
 // Reads public keys in the forms in which identity providers serve them, which are more than RFC 7517 allows.
 #include <openssl/core_names.h>
+#include <openssl/err.h>
 #include <openssl/param_build.h>
+#include <openssl/pem.h>
 #include <openssl/x509.h>
 
 #include <algorithm>
@@ -29,48 +31,45 @@ struct JwkCurve {
 };
 constexpr auto kJwkCurves = std::to_array<JwkCurve>({{"P-256", 32}, {"P-384", 48}, {"P-521", 66}});
 
-/// Takes both alphabets, with or without padding and line breaks. Empty if it is not base64.
+/// Providers use both alphabets, with or without padding. Empty if it is not base64.
 std::string key_bytes(std::string_view text) {
-  std::string digits;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text.substr(i, 2) == "\\n" || text.substr(i, 2) == "\\r") {
-      ++i;  // a line break of a key that was copied from JSON or from a variable
-    } else if (text[i] > ' ' && text[i] != '=') {
-      digits += text[i];
-    }
-  }
-  std::ranges::replace(digits, '-', '+');
-  std::ranges::replace(digits, '_', '/');
-  digits.append((4 - (digits.size() % 4)) % 4, '=');
-  return values::decode_base64(digits, values::SpareBits::ignored).value_or("");
+  return values::decode_any_base64(text).value_or("");
 }
 
-/// Null if the block holds no public key.
-EVP_PKEY* key_in_der(std::string_view label, std::string_view base64) {
-  const std::string der = key_bytes(base64);
-  const unsigned char* in = octets_of(der);
-  const auto size = static_cast<std::int64_t>(der.size());
-  if (label.ends_with("CERTIFICATE")) {
-    const Freed<X509> certificate(d2i_X509(nullptr, &in, size), X509_free);
-    return certificate ? X509_get_pubkey(certificate.get()) : nullptr;
-  }
-  // Some programs write the usual form under the label of the older one, PKCS #1.
-  if (EVP_PKEY* const key = d2i_PUBKEY(nullptr, &in, size)) { return key; }
-  in = octets_of(der);
-  return d2i_PublicKey(EVP_PKEY_RSA, nullptr, &in, size);
+/// Null if the bytes are not the public key or the certificate that the label announces.
+EVP_PKEY* key_in_der(std::string_view label, const unsigned char* der, std::int64_t size) {
+  if (label == PEM_STRING_RSA_PUBLIC) { return d2i_PublicKey(EVP_PKEY_RSA, nullptr, &der, size); }
+  if (!label.ends_with(PEM_STRING_X509)) { return d2i_PUBKEY(nullptr, &der, size); }
+  const Freed<X509> certificate(d2i_X509(nullptr, &der, size), X509_free);
+  return certificate ? X509_get_pubkey(certificate.get()) : nullptr;
 }
 
+void add_pem_key(JwtKeys& keys, const std::string& block, const std::string& id) {
+  const Freed<BIO> in(BIO_new_mem_buf(block.data(), static_cast<int>(block.size())), BIO_free_all);
+  char* label = nullptr;
+  char* headers = nullptr;
+  unsigned char* der = nullptr;
+  long size = 0;
+  if (PEM_read_bio(in.get(), &label, &headers, &der, &size) != 1) {
+    ERR_clear_error();
+    keys.push_back(JwtKey::unusable(id, "is not valid PEM, which has real line breaks and no indentation"));
+    return;
+  }
+  if (!std::string_view(label).ends_with("PARAMETERS")) {
+    keys.push_back(JwtKey::of_public(key_in_der(label, der, size), id, {}));
+  }
+  OPENSSL_free(label);
+  OPENSSL_free(headers);
+  OPENSSL_free(der);
+}
+
+/// OpenSSL gets one block at a time, as it would pass over some damaged ones without a word.
 void add_pem_keys(JwtKeys& keys, std::string_view text, const std::string& id) {
-  constexpr std::string_view kDashes = "-----";
-  for (auto begin = text.find(kPemBegin); begin != std::string_view::npos; begin = text.find(kPemBegin)) {
-    text.remove_prefix(begin + kPemBegin.size());
-    const std::string_view label = text.substr(0, text.find(kDashes));
-    text.remove_prefix(std::min(text.size(), label.size() + kDashes.size()));
-    if (label.contains("PRIVATE")) {
-      keys.push_back(JwtKey::unusable(id, kPrivateKeyFlaw));
-    } else if (!label.ends_with("PARAMETERS")) {
-      keys.push_back(JwtKey::of_public(key_in_der(label, text.substr(0, text.find(kDashes))), id, {}));
-    }
+  if (text.contains("PRIVATE KEY-----")) { return keys.push_back(JwtKey::unusable(id, kPrivateKeyFlaw)); }
+  for (auto begin = text.find(kPemBegin); begin != std::string_view::npos;) {
+    const auto end = text.find(kPemBegin, begin + 1);
+    add_pem_key(keys, std::string(text.substr(begin, end - begin)), id);
+    begin = end;
   }
 }
 
@@ -122,7 +121,8 @@ EVP_PKEY* certified_key_in(const Jwk& jwk) {
   const auto* const member = jwk.if_contains("x5c");
   const auto* const chain = member == nullptr ? nullptr : member->if_array();
   if (chain == nullptr || chain->empty() || !chain->front().is_string()) { return nullptr; }
-  return key_in_der("CERTIFICATE", chain->front().get_string());
+  const std::string der = key_bytes(chain->front().get_string());
+  return key_in_der(PEM_STRING_X509, octets_of(der), std::ssize(der));
 }
 
 /// Null if its numbers make no key.
@@ -180,10 +180,7 @@ std::expected<JwtKeys, std::string> keys_in_file(std::string_view text) {
   JwtKeys keys;
   add_pem_keys(keys, text, {});
   if (!keys.empty()) { return keys; }
-  // Keycloak shows its key as PEM without the first and the last line.
-  keys.push_back(JwtKey::of_public(key_in_der("PUBLIC KEY", text), {}, {}));
-  if (keys.front().is_usable()) { return keys; }
-  return std::unexpected(R"(it is neither PEM nor a JWK Set, {"keys":[…]})");
+  return std::unexpected(R"(it is neither PEM nor a JWK Set: it lacks -----BEGIN PUBLIC KEY----- or {"keys":[…]})");
 }
 
 }  // namespace

@@ -14,15 +14,6 @@ constexpr std::string_view kEncodedSuffix = "|base64url";
 constexpr std::string_view kGroupRightPrefix = "group:";
 constexpr std::string_view kTransactionRightPrefix = "txn:";
 
-std::string encoded_level(std::string_view value) {
-  std::string text;
-  values::append_base64(text, value);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  std::erase(text, '=');
-  return text;
-}
-
 bool is_one_level(const std::string& value) {
   return !value.contains('/') && check_topic(value).has_value();
 }
@@ -89,7 +80,7 @@ RightTemplate::Filled RightTemplate::fill(const Claims& claims, std::size_t coun
   for (const Placeholder& placeholder : placeholders_) {
     std::vector<std::string> levels = claims(placeholder.claim);
     if (levels.empty()) { return {.grants = {}, .shortfall = "the token has no value for " + placeholder.claim}; }
-    if (placeholder.is_encoded) { std::ranges::transform(levels, levels.begin(), encoded_level); }
+    if (placeholder.is_encoded) { std::ranges::transform(levels, levels.begin(), values::encode_base64url); }
     if (const auto invalid = std::ranges::find_if_not(levels, is_one_level); invalid != levels.end()) {
       filled.shortfall = values::quoted(*invalid) + " in " + placeholder.claim + " is not valid as a level";
       std::erase_if(levels, std::not_fn(is_one_level));

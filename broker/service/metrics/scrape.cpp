@@ -9,6 +9,7 @@
 #include "broker/core/state/tables/kafka/kafka_groups.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/kafka_queries.hpp"
+#include "values/percent.hpp"
 
 namespace weir::broker {
 
@@ -38,12 +39,13 @@ boost::asio::awaitable<TopicShares> topic_shares(Gateway* gateway, ServiceMetric
 
 /// A Kafka group's name is any bytes. Those that a label cannot have as they are, and `%`, are percent-encoded.
 std::string kafka_group_label(std::string_view name) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
   std::string text;
   for (const char c : name) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool is_plain = byte >= ' ' && byte <= '~' && c != '"' && c != '\\' && c != '%';
-    text += is_plain ? std::string(1, c) : std::string{'%', kHex[byte >> 4U], kHex[byte & 0xfU]};
+    if (c >= ' ' && c <= '~' && c != '"' && c != '\\' && c != '%') {
+      text += c;
+    } else {
+      values::append_percent_encoded(text, c);
+    }
   }
   return label("group", text);
 }

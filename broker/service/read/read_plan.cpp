@@ -2,11 +2,20 @@
 
 #include <utility>
 
-#include "broker/runtime/time_text.hpp"
 #include "values/partition_name.hpp"
-#include "values/time.hpp"
 
 namespace weir::broker {
+namespace {
+
+/// From 2001 to 2100, in seconds or a finer unit. A reader that gave one as an offset would wait for ever.
+bool may_be_unix_time(std::uint64_t number) {
+  constexpr std::uint64_t kFirst = 978'307'200;
+  constexpr std::uint64_t kEnd = 4'102'444'800;
+  while (number >= kEnd) { number /= 1000; }
+  return number >= kFirst;
+}
+
+}  // namespace
 
 std::expected<std::shared_ptr<const Selector>, values::InputError> parse_selector(
     const std::vector<std::string_view>& patterns) {
@@ -27,10 +36,9 @@ std::expected<void, std::string> check_offsets(const ReadPlan& plan, Offset next
   const auto* from = std::get_if<FromOffset>(&plan.from);
   const auto* until = std::get_if<Offset>(&plan.until);
   for (const std::uint64_t offset : {from != nullptr ? from->offset.value : 0, until != nullptr ? until->value : 0}) {
-    const auto time_ms = offset / 2 > next.value ? values::as_epoch_ms(offset) : std::nullopt;
-    if (!time_ms) { continue; }
+    if (offset / 2 <= next.value || !may_be_unix_time(offset)) { continue; }
     return std::unexpected("offset " + std::to_string(offset) + " is far beyond the next one (" +
-                           std::to_string(next.value) + "); if it is a time, write " + format_time(*time_ms));
+                           std::to_string(next.value) + "); if it is a time, write it like 2026-11-20T08:00:00Z");
   }
   return {};
 }

@@ -23,7 +23,7 @@ enum class JsonFaultKind : std::uint8_t {
 };
 struct JsonFault {
   JsonFaultKind kind = JsonFaultKind::malformed;
-  std::string text;  ///< what is wrong, where, and what to write instead
+  std::string text;  ///< what is wrong, and where
 
   [[nodiscard]] values::InputError error() const {
     return {kind == JsonFaultKind::too_deep ? values::Reason::field_limit : values::Reason::none, text};

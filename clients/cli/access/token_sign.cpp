@@ -39,26 +39,16 @@ struct SignOptions {
   std::string claims = "{}";
 };
 
-std::string base64url(std::string_view bytes) {
-  std::string text;
-  values::append_base64(text, bytes);
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  std::erase(text, '=');
-  return text;
-}
-
 std::expected<std::string, std::string> read_jwt_secret(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text(kJwtSecretBytesMax, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   if (!file.is_open() || file.bad()) { return std::unexpected("it cannot be read"); }
   text.resize(static_cast<std::size_t>(file.gcount()));
-  const auto utf8 = values::as_utf8(text);
-  if (!utf8) { return std::unexpected(utf8.error()); }
-  const std::string_view secret = values::bare(*utf8);
-  if (secret.size() < values::kSecretBytesMin) { return std::unexpected("the secret must have at least 32 bytes"); }
-  return std::string(secret);
+  const auto secret = values::as_secret(text);
+  if (!secret) { return std::unexpected(secret.error()); }
+  if (secret->size() < values::kSecretBytesMin) { return std::unexpected("the secret must have at least 32 bytes"); }
+  return std::string(*secret);
 }
 
 std::string claims_json(boost::json::object claims, const SignOptions& options, std::uint64_t lifetime_ms) {
@@ -87,15 +77,15 @@ ExitCode run_token_sign(const SignOptions& options) {
   }
   const auto secret = read_jwt_secret(options.secret_file);
   if (!secret) { return refuse(escape(values::shown_file_name(options.secret_file)) + ": " + secret.error()); }
-  const std::string message =
-      base64url(R"({"alg":"HS256","typ":"JWT"})") + '.' + base64url(claims_json(*claims, options, *lifetime_ms));
+  const std::string message = values::encode_base64url(R"({"alg":"HS256","typ":"JWT"})") + '.' +
+                              values::encode_base64url(claims_json(*claims, options, *lifetime_ms));
   std::array<char, std::tuple_size_v<values::Digest>> mac{};
   if (HMAC(EVP_sha256(), secret->data(), static_cast<int>(secret->size()),
            reinterpret_cast<const unsigned char*>(message.data()), message.size(),
            reinterpret_cast<unsigned char*>(mac.data()), nullptr) == nullptr) {
     return refuse("libcrypto cannot compute HMAC-SHA256");
   }
-  print_data(message + '.' + base64url({mac.data(), mac.size()}) + '\n');
+  print_data(message + '.' + values::encode_base64url({mac.data(), mac.size()}) + '\n');
   return ExitCode::ok;
 }
 

@@ -24,7 +24,7 @@ Format Invocation::output() const {
 
 std::string in_seconds(const std::string& text) {
   const auto ms = values::parse_span_ms(text);
-  return ms ? std::to_string(static_cast<double>(*ms) / 1000) : std::string(values::bare(text));
+  return ms ? std::to_string(static_cast<double>(*ms) / 1000) : std::string(values::trim(text));
 }
 
 std::string broker_flags(const Invocation& invocation) {
@@ -84,7 +84,7 @@ namespace {
 
 /// A flag's value, else that of the variable. A flag is empty when a shell passes a variable that is not set.
 std::optional<values::Given> given(std::string_view flag, const std::string& value, const std::string& variable) {
-  const bool has_flag = !values::bare(value).empty();
+  const bool has_flag = !values::trim(value).empty();
   return values::first_given({.flag = flag,
                               .flag_value = has_flag ? std::optional(value) : std::nullopt,
                               .variables = {variable},
@@ -107,7 +107,7 @@ client::Result<client::ClientOptions> client_options(const Invocation& invocatio
   options.token_file = std::move(token->file);
   options.ca_file = std::move(servers->ca_file);
   if (const auto ca = given("ca", invocation.ca_file, "WEIR_CA"); ca && options.ca_file.empty()) {
-    options.ca_file = values::bare(ca->value);
+    options.ca_file = values::trim(ca->value);
   }
   options.deadline = std::chrono::milliseconds(static_cast<std::int64_t>(invocation.timeout_s * 1000));
   return options;

@@ -8,16 +8,15 @@
 #include <system_error>
 
 #include "clients/cpp/text.hpp"
+#include "values/hex.hpp"
 
 namespace weir::cli {
 namespace {
 
 using client::utf8_character;
 
-constexpr std::string_view kHex = "0123456789abcdef";
-
 std::string hex_byte(unsigned char byte) {
-  return std::string("\\x") + kHex[byte >> 4U] + kHex[byte & 15U];
+  return "\\x" + values::hex(byte, 2);
 }
 
 char32_t code_point(std::string_view character) {
@@ -119,7 +118,7 @@ std::string escape_in_json(std::string_view json) {
     const char32_t point = length == 0 ? U'\uFFFD' : code_point(character);
     if (length == 0 || (point >= 0x7F && is_unsafe(point))) {
       out += "\\u";
-      for (const unsigned shift : {12U, 8U, 4U, 0U}) { out += kHex[(point >> shift) & 15U]; }
+      out += values::hex(point, 4);
     } else {
       out += character;
     }

@@ -34,9 +34,9 @@ void add_token_option(CLI::App& verb, std::string& file) {
 client::Result<FoundToken> find_token_and_file(const std::string& file_flag) {
   constexpr const char* kToken = "WEIR_TOKEN";
   // The flag is empty when a shell passes a variable that is not set.
-  const bool has_flag = !values::bare(file_flag).empty();
+  const bool has_flag = !values::trim(file_flag).empty();
   const auto text = has_flag ? std::nullopt : values::process_environment(kToken);
-  if (text && !values::bare(*text).empty()) {
+  if (text && !values::trim(*text).empty()) {
     auto token = client::parse_token(*text, std::string("environment ") + kToken);
     if (!token) { return std::unexpected(std::move(token.error())); }
     return FoundToken{.token = *std::move(token)};
@@ -47,7 +47,7 @@ client::Result<FoundToken> find_token_and_file(const std::string& file_flag) {
                                          .in_file = std::nullopt},
                                         values::process_environment);
   if (!file) { return FoundToken{}; }
-  std::string path(values::bare(file->value));
+  std::string path(values::trim(file->value));
   auto token = client::read_token_file(path);
   if (!token) { return client::failure(token.error().code, file->origin + ": " + token.error().text); }
   return FoundToken{.token = *std::move(token), .file = std::move(path)};

@@ -2,16 +2,9 @@
 
 #include <algorithm>
 
+#include "values/hex.hpp"
+
 namespace weir::cli {
-namespace {
-
-std::string hex16(std::uint64_t value) {
-  std::string out(16, '0');
-  for (std::size_t i = 16; i-- > 0; value >>= 4U) { out[i] = "0123456789abcdef"[value & 15U]; }
-  return out;
-}
-
-}  // namespace
 
 std::uint64_t fnv1a(std::string_view bytes) {
   std::uint64_t hash = 0xcbf29ce484222325U;
@@ -59,7 +52,7 @@ std::string IdTemplate::id_of(std::uint64_t line_number, std::string_view line) 
     if (part.kind == Kind::literal) {
       id += part.text;
     } else {
-      id += part.kind == Kind::line ? std::to_string(line_number) : hex16(fnv1a(line));
+      id += part.kind == Kind::line ? std::to_string(line_number) : values::hex(fnv1a(line));
     }
   }
   return id;

@@ -119,7 +119,7 @@ Result<void> take_schedule(client::OutgoingEvent& event, const PubOptions& optio
     }
     event.delay = std::chrono::milliseconds(static_cast<std::int64_t>(*delay_ms));
   }
-  event.deliver_at = values::bare(options.deliver_at);
+  event.deliver_at = values::trim(options.deliver_at);
   if (!options.deliver_at.empty() && !values::parse_time(event.deliver_at)) {
     return failure(errc::bad_argument,
                    "--at must be a time such as 2027-01-31T09:00:00Z, not " + values::quoted_time(options.deliver_at));
@@ -198,11 +198,11 @@ Result<void> check(const PubOptions& options) {
 /// Without a type, whatever is not JSON is text. That is rarely meant for {a:1}, which is what some shells leave of
 /// {"a":1}.
 void tell_of_broken_json(const client::OutgoingEvent& event) {
-  const std::string_view text = values::bare(event.data);
+  const std::string_view text = values::trim(event.data);
   const bool has_braces = text.starts_with('{') && text.ends_with('}');
   if (!event.content_type.empty() || !has_braces || client::json_members(text)) { return; }
   say("weir: the payload looks like JSON but is not, so it is text; with --content-type application/json, the broker "
-      "refuses it and names the mistake");
+      "refuses it and shows the mistake");
 }
 
 ExitCode publish_one(const client::OutgoingEvent& event, const PubOptions& options, const Invocation& invocation) {

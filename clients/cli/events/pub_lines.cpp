@@ -213,8 +213,8 @@ class LinePublisher {
   /// Judges the encoding of the input by its first line.
   [[nodiscard]] bool begin(const std::string& line) const {
     if (is_declared_bytes()) { return true; }
-    if (const std::string why = values::foreign_encoding(line); !why.empty()) {
-      say("weir: the input cannot be read in lines: " + why);
+    if (const auto checked = values::check_lines(line); !checked) {
+      say("weir: the input cannot be read in lines: " + checked.error());
       return false;
     }
     return true;
@@ -248,7 +248,7 @@ class LinePublisher {
   /// Whether to skip a line: a blank one of JSON or CSV, or a control message, which a followed read prints.
   [[nodiscard]] bool is_none(const std::string& line) const {
     if (lines_ == Lines::text && syntax_ != values::LineSyntax::table) { return false; }
-    return values::bare(line).empty() || (lines_ == Lines::events && client::json_member(line, "control"));
+    return values::trim(line).empty() || (lines_ == Lines::events && client::json_member(line, "control"));
   }
 
   /// Passes the line on as it is, for the broker to parse. Without an id it is not sent a second time.

@@ -31,8 +31,8 @@ client::Result<client::ClientOptions> side_options(const std::string& flag, cons
   if (!servers) { return client::failure(client::errc::bad_argument, flag + ": " + servers.error().text); }
   client::ClientOptions options;
   options.servers = *std::move(servers);
-  options.ca_file = values::bare(side.ca_file);
-  options.token_file = values::bare(side.token_file);
+  options.ca_file = values::trim(side.ca_file);
+  options.token_file = values::trim(side.token_file);
   options.deadline = timeout;
   options.answer_timeout = std::max(options.answer_timeout, timeout / 2);
   if (options.token_file.empty()) { return options; }

@@ -163,7 +163,7 @@ client::Result<outgoing::Server> push_server(const PushOptions& options, const v
     if (options.endpoint_ca.empty()) { return server; }
     return client::failure(client::errc::bad_argument, "--endpoint-ca needs an https:// URL");
   }
-  const auto trust = tls::client_context(std::string(values::bare(options.endpoint_ca)));
+  const auto trust = tls::client_context(std::string(values::trim(options.endpoint_ca)));
   if (!trust) { return client::failure(client::errc::bad_argument, "--endpoint-ca: " + trust.error().text); }
   server.trust = *trust;
   return server;
@@ -177,10 +177,10 @@ client::Result<PushEndpoint::Options> push_endpoint_options(const PushOptions& o
   }
   auto server = push_server(options, *url);
   if (!server) { return std::unexpected(std::move(server.error())); }
-  const std::string secret_file(values::bare(options.secret_file));
+  const std::string secret_file(values::trim(options.secret_file));
   auto signer = options.secret_file.empty() ? WebhookSigner() : WebhookSigner::from_file(secret_file);
   if (!signer) { return client::failure(signer.error().code, "--secret-file: " + signer.error().text); }
-  const std::string headers_file(values::bare(options.headers_file));
+  const std::string headers_file(values::trim(options.headers_file));
   auto headers = options.headers_file.empty() ? std::unique_ptr<HeaderFile>() : HeaderFile::open(headers_file);
   if (!headers) { return client::failure(headers.error().code, "--headers-file: " + headers.error().text); }
   for (const std::string& file : {secret_file, headers_file}) {

@@ -30,13 +30,6 @@ bool is_http_token(std::string_view text) {
   });
 }
 
-/// Unlike values::bare(), it leaves quotes, which may belong to a value.
-std::string_view without_blanks(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
-
 client::Result<outgoing::Headers> read_push_headers(const std::string& path) {
   const auto text = client::read_credential_file(path, "headers");
   if (!text) { return std::unexpected(text.error()); }
@@ -48,11 +41,11 @@ client::Result<outgoing::Headers> read_push_headers(const std::string& path) {
   };
   for (std::string whole; std::getline(lines, whole);) {
     ++number;
-    const std::string_view line = without_blanks(whole);
+    const std::string_view line = values::trim(whole);
     if (line.empty() || line.starts_with('#')) { continue; }
     const std::size_t colon = line.find(':');
-    const std::string_view name = without_blanks(line.substr(0, colon));
-    const std::string_view value = colon == std::string_view::npos ? "" : without_blanks(line.substr(colon + 1));
+    const std::string_view name = values::trim(line.substr(0, colon));
+    const std::string_view value = colon == std::string_view::npos ? "" : values::trim(line.substr(colon + 1));
     if (!is_http_token(name) || value.empty()) { return invalid("must be NAME: VALUE"); }
     if (!std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; })) {
       return invalid("has a character that is not printable ASCII");

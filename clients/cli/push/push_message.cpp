@@ -138,7 +138,7 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
 }
 
 std::string media_type_of(const EventMetadata& metadata) {
-  return values::lower(values::bare(metadata.content_type.substr(0, metadata.content_type.find(';'))));
+  return values::lower(values::trim(metadata.content_type.substr(0, metadata.content_type.find(';'))));
 }
 
 bool is_json_media_type(const std::string& type) {

@@ -54,7 +54,8 @@ client::Result<WebhookSigner> WebhookSigner::from_file(const std::string& path) 
   };
   WebhookSigner signer;
   for (const std::string& secret : values::split_list(*text)) {
-    auto key = webhook_key(values::bare(secret));
+    if (const auto plain = values::trim_checked(secret); !plain) { return invalid(plain.error()); }
+    auto key = webhook_key(secret);
     if (!key) { return invalid(key.error()); }
     signer.keys_.push_back(*std::move(key));
   }

@@ -39,7 +39,7 @@ std::string key_lines(const std::string& id) {
 TEST(Credentials, AreReadAsEditorsAndConsolesSaveThem) {
   EXPECT_EQ(parsed("\xEF\xBB\xBF[default]\r\naws_access_key_id=ID\r\naws_secret_access_key=a/b+c==\r\n"),
             "ID a/b+c== ");
-  EXPECT_EQ(parsed("# M\xFCller\n; old\n[ default ] # ours\n\tAWS_ACCESS_KEY_ID = \"ID\" ; new\nregion = x\n"
+  EXPECT_EQ(parsed("# M\xC3\xBCller\n; old\n[ default ] # ours\n\tAWS_ACCESS_KEY_ID = ID ; new\nregion = x\n"
                    "#aws_access_key_id = OLD\naws_secret_access_key = a#b;c\naws_session_token = T="),
             "ID a#b;c T=");
   EXPECT_EQ(parsed(key_lines("ID")), "ID hush ");
@@ -49,6 +49,7 @@ TEST(Credentials, TheProfileIsTheNamedOneOrDefaultOrTheOnlyOne) {
   const std::string others = "[a]\n" + key_lines("A") + "[profile b]\n" + key_lines("B");
   EXPECT_EQ(parsed(others + "[default]\n" + key_lines("D")), "D hush ");
   EXPECT_EQ(parsed(others, "b"), "B hush ");
+  EXPECT_EQ(parsed(others + "[profile 'c d']\n" + key_lines("C"), "c d"), "C hush ");
   EXPECT_EQ(parsed("[123_Admin]\n" + key_lines("A")), "A hush ");
   EXPECT_THAT(parsed(others), AllOf(HasSubstr("default"), HasSubstr("AWS_PROFILE")));
   EXPECT_THAT(parsed("[a]\n" + key_lines("A"), "c"), HasSubstr("AWS_PROFILE"));
@@ -76,6 +77,10 @@ TEST(Credentials, AnErrorNamesWhatIsMissingAndRepeatsNoValue) {
   EXPECT_THAT(parsed("aws_secret_access_key = hush"), says("no aws_access_key_id"));
   EXPECT_THAT(parsed("aws_access_key_id = hush"), says("no aws_secret_access_key"));
   EXPECT_THAT(parsed(key_lines("hush hush")), says("without blanks"));
+  EXPECT_THAT(parsed(key_lines("\"hush\"")), says("quotes"));
+  EXPECT_THAT(parsed(key_lines("A") + "\xEF\xBB\xBF[other]\n" + key_lines("B")), says("invisible character"));
+  EXPECT_THAT(opened("", {{"AWS_ACCESS_KEY_ID", "ID"}, {"AWS_SECRET_ACCESS_KEY", "'hush'"}}),
+              says("AWS_SECRET_ACCESS_KEY: it has quotes"));
   EXPECT_THAT(parsed(std::string("\xFF\xFE[\0d\0e\0", 8)), says("UTF-16"));
 }
 

@@ -249,10 +249,7 @@ class KeyForms(ProviderCase):
         self.assertEqual(self.status(RSA, "RS256"), 200)
         wait_until(lambda: "it is skipped" in self.broker.log_text(), 30, "a warning about the weak key")
         for name, content in {
-            "escaped line breaks": text.replace(b"\n", b"\\n"),
-            "no first and last line": b"".join(text.splitlines()[1:-1]),
             "PKCS #1": RSA.public_key().public_bytes(pem.Encoding.PEM, pem.PublicFormat.PKCS1),
-            "the wrong label": text.replace(b"PUBLIC KEY", b"RSA PUBLIC KEY"),
             "parameters": b"-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n" + text,
             "certificates by id": json.dumps({"k1": certificate(RSA).decode()}).encode(),
         }.items():

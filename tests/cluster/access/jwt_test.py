@@ -198,7 +198,7 @@ class Keys(unittest.TestCase):
 
     def test_unusable_settings_are_refused_with_the_reason(self):
         private = KEYS["ES256"].private_bytes(pem.Encoding.PEM, pem.PrivateFormat.PKCS8, pem.NoEncryption())
-        secret = SECRET.encode()
+        secret, public = SECRET.encode(), public_pem(KEYS["RS256"])
         for flag, content, more, reason in [
             ("--jwt-secret-file", b"short", [], "32 bytes"),
             ("--jwt-secret-file", public_pem(KEYS["RS256"]), [], "not a secret"),
@@ -208,6 +208,9 @@ class Keys(unittest.TestCase):
             ("--jwt-keys-file", public_pem(KEYS["RS256"]) + private, [], "private key"),
             ("--jwt-keys-file", public_pem(KEYS["EdDSA"]) * 33, [], "more than 32"),
             ("--jwt-keys-file", b"", [], "neither PEM nor"),
+            ("--jwt-keys-file", b"".join(public.splitlines()[1:-1]), [], "lacks -----BEGIN PUBLIC KEY-----"),
+            ("--jwt-keys-file", public.replace(b"\n", b"\\n"), [], "real line breaks"),
+            ("--jwt-keys-file", public.replace(b"PUBLIC KEY", b"RSA PUBLIC KEY"), [], "damaged"),
             ("--jwt-secret-file", secret, ["--jwt-allow", "sub:{|base64url}"], "name a claim"),
             ("--jwt-secret-file", secret, ["--jwt-require", "role="], "CLAIM=VALUE"),
             ("--jwt-secret-file", secret, ["--jwt-require", ","], "empty"),

@@ -44,7 +44,7 @@ class Rows(unittest.TestCase):
     def test_what_cannot_be_split_is_refused_with_its_cause(self):
         for body, cause in (
             (b'1,"a\nb"\n2,"c\n3,d\n', "line 3: a cell begins with a quote that is never closed"),
-            ("1,a\r\n2,b\r\n".encode("utf-16"), "it is UTF-16"),
+            ("1,a\r\n2,b\r\n".encode("utf-16"), "iconv -f UTF-16"),
         ):
             response = self.post("refused", body, "text/csv")
             self.assertEqual(response.status, 400)

@@ -10,6 +10,7 @@
 #include "broker/core/state/tables/table_list.hpp"
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
+#include "values/hex.hpp"
 #include "values/little_endian.hpp"
 
 namespace weir::broker {
@@ -202,10 +203,7 @@ std::expected<void, std::string> Digest::restore(std::string_view saved) {
 }
 
 std::string digest_text(std::uint64_t digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) { text += kDigits[digest >> static_cast<unsigned>(shift) & 15U]; }
-  return text;
+  return values::hex(digest);
 }
 
 }  // namespace weir::broker

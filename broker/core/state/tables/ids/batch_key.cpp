@@ -5,28 +5,28 @@
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
-#include "storage/packs/columns.hpp"
 #include "values/little_endian.hpp"
 #include "values/partition_name.hpp"
+#include "values/varint.hpp"
 
 namespace weir::broker {
 namespace {
 
 /// Appends the size of a name, the name, and a number.
 void append_named(std::string& bytes, std::string_view name, std::uint64_t number) {
-  storage::packs::append_varint(bytes, name.size());
+  values::append_varint(bytes, name.size());
   bytes += name;
-  storage::packs::append_varint(bytes, number);
+  values::append_varint(bytes, number);
 }
 
 /// Calls `take(name, number)` for each, up to an empty name or the end. False: the bytes are broken.
 [[nodiscard]] bool take_all_named(std::string_view& bytes, const auto& take) {
   while (!bytes.empty()) {
-    const auto size = storage::packs::take_varint(bytes);
+    const auto size = values::take_varint(bytes);
     if (!size || *size > bytes.size()) { return false; }
     const std::string_view name = bytes.substr(0, *size);
     bytes.remove_prefix(*size);
-    const auto number = storage::packs::take_varint(bytes);
+    const auto number = values::take_varint(bytes);
     if (!number) { return false; }
     if (name.empty()) { break; }
     take(name, *number);
@@ -132,7 +132,7 @@ bool BatchResults::is_held(raft::Index index, std::uint64_t time_ms, const KeyHo
 /// and its partition; then the partitions with their last offsets. A scope follows an empty name: the principal in 8
 /// bytes, the topics with their due times or 0, an empty name, and the groups.
 std::string encode(const BatchResults& results) {
-  using storage::packs::append_varint;
+  using values::append_varint;
   std::string bytes;
   append_varint(bytes, results.events.size());
   Position before;
@@ -157,7 +157,7 @@ std::string encode(const BatchResults& results) {
 }
 
 std::optional<BatchResults> decode_batch_results(std::string_view bytes) {
-  using storage::packs::take_varint;
+  using values::take_varint;
   const auto count = take_varint(bytes);
   if (!count || *count > bytes.size()) { return std::nullopt; }
   BatchResults results;

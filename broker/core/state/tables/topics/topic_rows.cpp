@@ -4,26 +4,19 @@
 #include <array>
 #include <string>
 
+#include "values/varint.hpp"
+
 namespace weir::broker {
 namespace {
 
-constexpr unsigned kVarintBits = 7;
-constexpr unsigned kVarintGoesOn = 1U << kVarintBits;
 constexpr unsigned kShrunkHasHoles = 8;
 constexpr unsigned kShrunkHasOnlyRemovals = 16;
 
-void append_varint(std::string& out, std::uint64_t number) {
-  for (; number >= kVarintGoesOn; number >>= kVarintBits) { out += static_cast<char>(number | kVarintGoesOn); }
-  out += static_cast<char>(number);
-}
-
-[[nodiscard]] std::uint64_t take_varint(const char*& next) {
+/// Reads a number that this table has written, so it is whole.
+[[nodiscard]] std::uint64_t next_varint(const char*& next) {
   std::uint64_t number = 0;
-  for (unsigned shift = 0;; shift += kVarintBits) {
-    const auto byte = static_cast<unsigned char>(*next++);
-    number |= std::uint64_t{byte % kVarintGoesOn} << shift;
-    if (byte < kVarintGoesOn) { return number; }
-  }
+  next += values::read_varint(next, values::kVarintBytesMax, number);
+  return number;
 }
 
 /// All that a removal does not reset, besides flags.
@@ -61,10 +54,10 @@ Topic& TopicRows::change(TopicId topic) {
 void TopicRows::shrink(TopicId topic) {
   Topic row = (*this)[topic];
   std::string numbers;
-  append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0) |
-                             (row.has_only_removals ? kShrunkHasOnlyRemovals : 0));
-  for (const std::uint64_t* const number : lasting_numbers(row)) { append_varint(numbers, *number); }
-  append_varint(numbers, row.settings.expire_ms.value_or(0));
+  values::append_varint(numbers, row.end_flags() | (row.has_holes ? kShrunkHasHoles : 0) |
+                                     (row.has_only_removals ? kShrunkHasOnlyRemovals : 0));
+  for (const std::uint64_t* const number : lasting_numbers(row)) { values::append_varint(numbers, *number); }
+  values::append_varint(numbers, row.settings.expire_ms.value_or(0));
   store(topic, row.name, numbers);
   whole_.erase(topic);
 }
@@ -80,21 +73,21 @@ void TopicRows::erase(TopicId topic) {
 Topic TopicRows::unpack(TopicId topic) const {
   const char* next = texts_[topic].get();
   if (next == nullptr) { return {.first_offset = Offset{kNumberLimit}, .removed = true}; }
-  const std::uint64_t name_size = take_varint(next);
+  const std::uint64_t name_size = next_varint(next);
   Topic row{.name = {next, name_size}, .removed = true};
   next += name_size;
-  const std::uint64_t flags = take_varint(next);
+  const std::uint64_t flags = next_varint(next);
   row.set_end_flags(flags);
   row.has_holes = (flags & kShrunkHasHoles) != 0;
   row.has_only_removals = (flags & kShrunkHasOnlyRemovals) != 0;
-  for (std::uint64_t* const number : lasting_numbers(row)) { *number = take_varint(next); }
-  if (const std::uint64_t expire_ms = take_varint(next)) { row.settings.expire_ms = expire_ms; }
+  for (std::uint64_t* const number : lasting_numbers(row)) { *number = next_varint(next); }
+  if (const std::uint64_t expire_ms = next_varint(next)) { row.settings.expire_ms = expire_ms; }
   return row;
 }
 
 std::string_view TopicRows::store(TopicId topic, std::string_view name, std::string_view numbers) {
   std::string size;
-  append_varint(size, name.size());
+  values::append_varint(size, name.size());
   auto text = std::make_unique_for_overwrite<Bytes>(size.size() + name.size() + numbers.size());
   char* const begin = std::ranges::copy(size, text.get()).out;
   std::ranges::copy(numbers, std::ranges::copy(name, begin).out);
