@@ -162,7 +162,7 @@ sql: tools build ## the guides for PostgreSQL and DuckDB, with the real programs
 # The lower bounds keep the solver from trading these for newer libraries. Remove build/newest* to get later releases.
 newest: tools ## build weir unoptimised with the newest g++, Boost and libraries, and try it; needs micromamba
 	.ci/conda newest-tools 'gxx>=16' 'libboost-devel>=1.91' 'spdlog>=1.17' cli11 flatbuffers jemalloc libutf8proc lmdb \
-	  lz4-c openssl snappy tomlplusplus xxhash zlib zstd
+	  lz4-c openssl pugixml snappy tomlplusplus xxhash zlib zstd
 	cmake --preset newest
 	cmake --build --preset newest --target weir -- -k 0
 	export WEIR_BINARY=$(CURDIR)/build/newest/weir WEIR_TIME_FACTOR=3 PYTHONDONTWRITEBYTECODE=1; \

@@ -2,6 +2,7 @@ find_package(Boost 1.81 CONFIG REQUIRED COMPONENTS json url)
 # fmt and spdlog are compiled from their headers: Debian has no static archive of them, which the tarball would need.
 find_package(fmt REQUIRED)
 find_package(OpenSSL REQUIRED)
+find_package(pugixml CONFIG REQUIRED)
 find_path(SPDLOG_INCLUDE spdlog/spdlog.h REQUIRED)
 mark_as_advanced(SPDLOG_INCLUDE)
 
@@ -51,7 +52,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(weir_broker PRIVATE -Wno-mismatched-new-delete)
 endif()
 target_link_libraries(weir_broker PUBLIC weir_core weir_values weir_compression weir_version weir_tls weir_asio
-                                         Boost::json Boost::url PRIVATE weir_outgoing fmt::fmt-header-only OpenSSL::Crypto)
+                                         Boost::json Boost::url
+                                  PRIVATE weir_outgoing fmt::fmt-header-only OpenSSL::Crypto pugixml::pugixml)
 target_include_directories(weir_broker SYSTEM PRIVATE ${SPDLOG_INCLUDE})
 
 # The commands are one group, because CLI11 is compiled anew for each.

@@ -33,6 +33,7 @@ RUN apt-get update \
       libjemalloc2 \
       liblmdb0 \
       liblz4-1 \
+      libpugixml1v5 \
       libsnappy1v5 \
       libssl3 \
       libstdc++6 \

@@ -19,8 +19,8 @@ from cluster import Cluster  # noqa: E402
 
 GLIBC = r"(libc|libm|ld-linux-[\w-]+)\.so\.\d"
 LICENSED = (
-    "boost cli11 flatbuffers fmt jemalloc lmdb snappy spdlog ssl stdc++ tomlplusplus utf8proc xxhash zlib zstd".split()
-)
+    "boost cli11 flatbuffers fmt jemalloc lmdb pugixml snappy spdlog ssl stdc++ tomlplusplus utf8proc xxhash zlib zstd"
+).split()
 
 
 def needed(binary):

@@ -26,6 +26,11 @@ TEST(S3Documents, AListKeepsTheTextOfItsKeys) {
   EXPECT_EQ(list.next_token, "1ue/Gc+=");
 }
 
+TEST(S3Documents, AKeyMayConsistOfBlanks) {
+  const auto list = parse_list("<ListBucketResult><Contents><Key> </Key><Size>1</Size></Contents></ListBucketResult>");
+  EXPECT_THAT(list.value().objects, ::testing::ElementsAre(storage::ObjectInfo{" ", 1}));
+}
+
 TEST(S3Documents, NoPartOfAListIsAList) {
   for (std::size_t size = 0; size < kListXml.size(); ++size) {
     EXPECT_FALSE(parse_list(kListXml.substr(0, size))) << size;
