@@ -107,6 +107,15 @@ std::string events_target(std::string_view topic) {
   return "/v1/events/" + percent_encode(topic, Slash::keep);
 }
 
+std::vector<Endpoint> ClientOptions::endpoints() const {
+  const bool has_token = !token.empty() || !token_file.empty() || token_callback;
+  std::vector<Endpoint> reached = servers;
+  for (Endpoint& server : reached) {
+    if (has_token && !server.stays_plain && !server.is_loopback()) { server.is_tls = true; }
+  }
+  return reached;
+}
+
 /// The state of one operation, kept from attempt to attempt.
 struct Client::Call {
   Call(Repeat how, std::string_view name, const ClientOptions& options)
@@ -137,7 +146,7 @@ struct Client::Call {
 
 Client::Client(ClientOptions options)
     : options_(std::move(options)),
-      members_(options_.servers),
+      members_(options_.endpoints()),
       trust_(options_.ca_file),
       tokens_(options_.token, options_.token_file, options_.token_callback, options_.token_retry_for) {}
 

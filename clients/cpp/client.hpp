@@ -25,7 +25,8 @@ enum class Learning {
 };
 
 struct ClientOptions {
-  /// If one of them is reached over TLS, members that the cluster names without TLS are not used.
+  /// With a token, one beyond loopback is reached over TLS unless it has "http://". If one of them is reached over TLS,
+  /// members that the cluster names without TLS are not used.
   std::vector<Endpoint> servers;
   /// How long one operation may take, including all retries.
   std::chrono::milliseconds deadline{10'000};
@@ -47,6 +48,9 @@ struct ClientOptions {
   TokenCallback token_callback = {};
   /// How long a callback that fails is retried. A call whose deadline comes first gives errc::unreachable.
   std::chrono::milliseconds token_retry_for = kTokenRetryFor;
+
+  /// `servers` as they are reached.
+  [[nodiscard]] std::vector<Endpoint> endpoints() const;
 };
 template <>
 inline constexpr auto kBound<ClientOptions> = std::tuple(

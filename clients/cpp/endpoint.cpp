@@ -1,6 +1,10 @@
 #include "clients/cpp/endpoint.hpp"
 
+#include <arpa/inet.h>
+#include <netinet/in.h>
+
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "values/address.hpp"
@@ -32,9 +36,25 @@ std::string Endpoint::text() const {
   return (is_tls ? std::string(kSecureScheme) + address() : address()) + path;
 }
 
+// The addresses that mean "any", which people copy from a broker's settings, also lead to this machine.
+bool Endpoint::is_loopback() const {
+  if (in_addr v4{}; ::inet_pton(AF_INET, host.c_str(), &v4) == 1) {
+    return v4.s_addr == INADDR_ANY || ntohl(v4.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+  }
+  if (in6_addr v6{}; ::inet_pton(AF_INET6, host.c_str(), &v6) == 1) {
+    return IN6_IS_ADDR_LOOPBACK(&v6) || IN6_IS_ADDR_UNSPECIFIED(&v6);
+  }
+  return values::lower(host) == "localhost";
+}
+
+std::strong_ordering Endpoint::operator<=>(const Endpoint& other) const {
+  return std::tie(host, port, is_tls, path) <=> std::tie(other.host, other.port, other.is_tls, other.path);
+}
+
 Result<Endpoint> parse_endpoint(std::string_view text) {
   std::string plain(values::trim(text));
   const bool is_tls = values::lower(std::string_view(plain).substr(0, kSecureScheme.size())) == kSecureScheme;
+  const bool stays_plain = values::lower(plain).starts_with(kPlainScheme);
   std::string path = take_path(plain);
   if (path.contains("//") ||
       !std::ranges::all_of(path, [](char c) { return c > ' ' && c <= '~' && c != '?' && c != '#'; })) {
@@ -43,7 +63,7 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   }
   if (is_tls) {
     plain = values::with_default_port(plain.substr(kSecureScheme.size()), values::kHttpsPort);
-  } else if (!path.empty() && values::lower(plain).starts_with(kPlainScheme)) {
+  } else if (!path.empty() && stays_plain) {
     plain = values::with_default_port(plain.substr(kPlainScheme.size()), values::kHttpPort);
   }
   auto address = values::parse_address(plain);
@@ -55,7 +75,11 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   if (address->port == 0) {
     return failure(errc::bad_argument, values::quoted(text) + ": port 0 cannot be connected to");
   }
-  return Endpoint{.host = std::move(address->host), .port = address->port, .is_tls = is_tls, .path = std::move(path)};
+  return Endpoint{.host = std::move(address->host),
+                  .port = address->port,
+                  .is_tls = is_tls,
+                  .path = std::move(path),
+                  .stays_plain = stays_plain};
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {

@@ -16,17 +16,22 @@ struct Endpoint {
   std::uint16_t port = 0;
   bool is_tls = false;    ///< reached over TLS: https and wss
   std::string path = {};  ///< under which a proxy serves the API, such as "/weir"; no slash at its end
+  /// "http://" was written, or a broker has named it: even a token goes there without TLS. Comparisons ignore it.
+  bool stays_plain = false;
 
   /// "host:port", with an IPv6 address in brackets.
   [[nodiscard]] std::string address() const;
   /// The same as people write it: with "https://" before it if it is reached over TLS, and with its path.
   [[nodiscard]] std::string text() const;
-  auto operator<=>(const Endpoint&) const = default;
+  /// Whether a connection to it stays on this machine.
+  [[nodiscard]] bool is_loopback() const;
+  std::strong_ordering operator<=>(const Endpoint& other) const;
+  bool operator==(const Endpoint& other) const { return std::is_eq(*this <=> other); }
 };
 template <>
 inline constexpr auto kBound<Endpoint> = std::tuple(&Endpoint::host, &Endpoint::port);
 
-/// Parses "host:port" or "[v6]:port". "http://" before it and "/" after it are allowed, because people paste addresses.
+/// Parses "host:port" or "[v6]:port". With a token, a client uses TLS for those beyond loopback; "http://" prevents it.
 /// "https://host:port" is reached over TLS; without a port, it means 443. A path may follow, as in
 /// "https://example.org/weir"; "http://host/path" means port 80.
 [[nodiscard]] Result<Endpoint> parse_endpoint(std::string_view text);

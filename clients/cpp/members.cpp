@@ -23,11 +23,16 @@ bool Members::has(const Endpoint& endpoint) const {
 }
 
 Endpoint Members::with_given_path(Endpoint named) const {
+  named.stays_plain = !named.is_tls;
   if (!named.path.empty() || std::ranges::find(given_, named) != given_.end()) { return named; }
   const auto given = std::ranges::find_if(given_, [&named](const Endpoint& one) {
     return one.is_tls == named.is_tls && one.port == named.port && values::lower(one.host) == values::lower(named.host);
   });
-  return given == given_.end() || given->path.empty() ? named : *given;
+  if (given != given_.end() && !given->path.empty()) {
+    named.host = given->host;
+    named.path = given->path;
+  }
+  return named;
 }
 
 bool Members::accepts(const Endpoint& endpoint) const {

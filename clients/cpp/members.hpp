@@ -27,7 +27,8 @@ class Members {
   [[nodiscard]] bool has(const Endpoint& endpoint) const;
 
   /// Brokers do not know the path under which a proxy serves them. So an address that one of them named gets the path
-  /// of a given server with the same scheme, host and port.
+  /// of a given server with the same scheme, host and port. The result keeps its scheme as the server of another
+  /// client.
   [[nodiscard]] Endpoint with_given_path(Endpoint named) const;
   /// Whether an address that a broker named may be used. If a server that was given is reached over TLS, only others
   /// that are: what is meant for it, such as a token, must not be readable on the way to another.

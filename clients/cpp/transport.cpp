@@ -94,6 +94,10 @@ std::expected<void, TransportError> connect_to(const Endpoint& endpoint, const T
                                  : "--ca FILE names the authorities to trust";
     return failed(error.message() + "; " + cure, true);
   }
+  if (tls::is_refusal(error) && !tls::is_alert(error)) {
+    return failed(error.message() + "; if this port has no TLS, write http://" + endpoint.address() + endpoint.path,
+                  false);
+  }
   if (error) { return failed(error.message(), false); }
   return {};
 }

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "clients/cpp/client.hpp"
+
 namespace weir::client {
 namespace {
 
@@ -31,6 +33,28 @@ TEST(EndpointText, WithoutHttpsItStaysPlain) {
     EXPECT_EQ(parse_endpoint(text).value(), (Endpoint{"a.example", 7400})) << text;
   }
   EXPECT_EQ((Endpoint{"a.example", 7400}).text(), "a.example:7400");
+}
+
+TEST(EndpointText, WithATokenItMeansHttpsBeyondLoopback) {
+  const auto reached = [](const char* text, const char* token) {
+    return ClientOptions{.servers = parse_endpoints(text).value(), .token = token}.endpoints().front().text();
+  };
+  for (const std::string text :
+       {"a.example:1", "192.0.2.1:1", "[2001:db8::1]:1", "127.0.0.1.example:1", "a.example:1/w"}) {
+    EXPECT_EQ(reached(text.c_str(), "t"), "https://" + text);
+    EXPECT_EQ(reached(text.c_str(), ""), text);
+    EXPECT_EQ(reached(("HTTP://" + text).c_str(), "t"), text);
+  }
+  for (const char* text : {"LocalHost:1", "127.0.0.1:1", "127.8.9.1:1", "[::1]:1", "0.0.0.0:1", "[::]:1"}) {
+    EXPECT_EQ(reached(text, "t"), text);
+  }
+}
+
+TEST(EndpointText, ALearnedOneKeepsItsSchemeInAnotherClient) {
+  Members members(parse_endpoints("127.0.0.1:1,http://a.example:1/w").value());
+  members.learn(parse_endpoints("a.example:1,b.example:1").value());
+  ASSERT_EQ(members.all().size(), 3U);
+  EXPECT_EQ((ClientOptions{.servers = members.all(), .token = "t"}.endpoints()), members.all());
 }
 
 TEST(EndpointText, WhatIsNoAddressIsRepeated) {

@@ -40,7 +40,7 @@ void add_broker_options(CLI::App& verb, Invocation& invocation) {
   verb.add_option(
       "--server", invocation.server,
       "HOST:PORT[,HOST:PORT...], or https://HOST:PORT over TLS, with the /PATH of a proxy if it has one; the other "
-      "members are learned from it. Default: "
+      "members are learned from it. With a token, HOST:PORT beyond loopback means https. Default: "
       "WEIR_SERVER, else a running 'weir dev', else 127.0.0.1:7400");
   verb.add_option("--ca", invocation.ca_file,
                   "The file with the certificates of the authorities to trust, for https. Default: WEIR_CA, else those "

@@ -166,7 +166,7 @@ std::string json_of(const Taking& taken) {
 Result<void> download(const client::ClientOptions& options, const std::string& target, Taking& taking) {
   client::Error last{.code = errc::unreachable, .text = "no server", .problem = std::nullopt};
   const client::Trust trust(options.ca_file);
-  for (const client::Endpoint& server : options.servers) {
+  for (const client::Endpoint& server : options.endpoints()) {
     client::HttpConnection connection(server, options.token, trust);
     const auto answer = connection.download({.target = target}, kSilenceMax,
                                             [&taking](std::string_view bytes) { return taking.take(bytes); });

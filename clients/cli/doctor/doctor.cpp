@@ -56,7 +56,7 @@ std::optional<LocalBroker> find_broker(const std::string& file, const ServerComm
 client::Result<client::ClientOptions> options_for(const std::optional<LocalBroker>& broker, Invocation invocation) {
   const std::string named = values::process_environment("WEIR_SERVER").value_or("");
   const bool is_local = broker && invocation.server.empty() && named.empty();
-  if (is_local) { invocation.server = broker->url; }
+  if (is_local) { invocation.server = broker->url.contains("://") ? broker->url : "http://" + broker->url; }
   auto how = client_options(invocation);
   if (how && is_local && how->token.empty() && !broker->admin_token_file.empty()) {
     how->token = find_token(broker->admin_token_file).value_or("");

@@ -89,7 +89,7 @@ void add_foreign_servers(Members& members, const client::ClusterView& view, cons
                          const Standing& asked) {
   if (broker.options().servers.size() < 2) { return; }
   const std::vector<client::Endpoint> examined = view.endpoints();
-  for (const client::Endpoint& server : broker.options().servers) {
+  for (const client::Endpoint& server : broker.options().endpoints()) {
     if (std::ranges::count(examined, server) > 0) { continue; }
     const auto status =
         client::Client(options_for_exam(server, broker.options())).get("/v1/cluster", "application/json");

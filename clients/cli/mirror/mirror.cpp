@@ -99,7 +99,10 @@ ExitCode run_promotion(const MirrorOptions& options, const Invocation& invocatio
 }
 
 void add_side_options(CLI::App& verb, const std::string& flag, const std::string& cluster, MirrorOptions::Side& side) {
-  verb.add_option(flag, side.servers, "The " + cluster + ": HOST:PORT[,HOST:PORT...], or https://HOST:PORT over TLS");
+  verb.add_option(flag, side.servers,
+                  "The " + cluster +
+                      ": HOST:PORT[,HOST:PORT...], or https://HOST:PORT over TLS. With a token, HOST:PORT beyond "
+                      "loopback means https");
   verb.add_option(flag + "-ca", side.ca_file, "The file with the CAs to trust for the " + cluster);
   verb.add_option(flag + "-token-file", side.token_file,
                   "The file with the token for the " + cluster + "; it is reread when it changes");
