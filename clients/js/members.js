@@ -5,6 +5,8 @@ import {badArgument} from "./error.js";
 // More members than a cluster can have. What an answer lists beyond this is ignored.
 const kMembersMax = 64;
 const kPauseMin = 50;
+// As URL writes them. The addresses that mean "any" also lead to this machine.
+const kLoopback = /^(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])$/;
 
 /**
  * The pause after the given number of failures in a row. Spread, so that clients which failed together do not come back
@@ -20,13 +22,14 @@ export function pauseAfter(failures, longest = 2_000) {
  * Returns `HOST:PORT`, `http://HOST/PATH` or `https://HOST/PATH` as a URL without a final slash, and nothing for other
  * text.
  * @param {unknown} server
+ * @param {string} scheme of `HOST:PORT`
  */
-function urlOf(server) {
+function urlOf(server, scheme = "http") {
   const text = String(server).trim();
   const isAddress = !text.includes("://");
   if (isAddress && !/^[^/]+:\d+$/.test(text)) return undefined;
   try {
-    const url = new URL(isAddress ? `http://${text}` : text);
+    const url = new URL(isAddress ? `${scheme}://${text}` : text);
     const isPlain = !url.search && !url.hash && !url.username && !url.password;
     return isPlain && /^https?:$/.test(url.protocol) ? url.origin + url.pathname.replace(/\/+$/, "") : undefined;
   } catch {
@@ -34,10 +37,17 @@ function urlOf(server) {
   }
 }
 
-/** @param {string} server */
-function givenUrl(server) {
+/**
+ * With a token, `HOST:PORT` beyond loopback means https.
+ * @param {string} server
+ * @param {boolean} hasToken
+ */
+function givenMember(server, hasToken) {
   const url = urlOf(server);
-  if (url) return url;
+  if (url) {
+    const reached = (hasToken && !kLoopback.test(new URL(url).hostname) && urlOf(server, "https")) || url;
+    return new Member(reached, reached === url ? undefined : `http://${String(server).trim()}`);
+  }
   // What stands before an @ may be a password, and a query may hold a token.
   const shown = String(server).replace(/^.*@/s, "…@").replace(/\?.*/s, "?…");
   throw badArgument(`'${shown}' is no server: write HOST:PORT, or http://HOST or https://HOST with an optional path`);
@@ -53,10 +63,11 @@ export class Member {
   /** When to ask it again who is in the cluster, by performance.now(). */
   staleAt = 0;
 
-  /** @param {string} url */
-  constructor(url) {
+  /** @param {string} url @param {string} [plainUrl] what to write instead, if only a token has made it https */
+  constructor(url, plainUrl) {
     const {origin, protocol, host, hostname, port} = new URL(url);
     this.url = url;
+    this.plainUrl = plainUrl;
     this.origin = origin;
     /** What a proxy wants before each route; mostly empty. */
     this.prefix = url.slice(origin.length);
@@ -73,11 +84,12 @@ export class Members {
   #all;
   #current = 0;
 
-  /** @param {string | string[]} servers */
-  constructor(servers) {
+  /** @param {string | string[]} servers @param {boolean} hasToken */
+  constructor(servers, hasToken) {
     const names = (Array.isArray(servers) ? servers : String(servers ?? "").split(/[\s,]+/)).filter(Boolean);
     if (names.length === 0) throw badArgument("no server named: connect({servers: [\"localhost:7400\"]})");
-    this.#given = [...new Set(names.map(givenUrl))].map((url) => new Member(url));
+    const given = names.map((name) => givenMember(name, hasToken));
+    this.#given = [...new Map(given.map((member) => [member.url, member])).values()];
     this.#all = this.#given;
   }
 
@@ -95,7 +107,7 @@ export class Members {
     const here = this.#all[this.#current];
     const isPrivate = this.#given.some(({origin}) => origin.startsWith("https:"));
     const urls = new Set(this.#given.map(({url}) => url));
-    for (const url of addresses.map(urlOf)) {
+    for (const url of addresses.map((address) => urlOf(address))) {
       // The root of a host that was named with a path belongs to another application.
       const isFit = url !== undefined && !this.#givenAt(url) && (!isPrivate || url.startsWith("https:"));
       if (isFit && urls.size < kMembersMax) urls.add(url);

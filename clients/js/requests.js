@@ -137,7 +137,10 @@ async function contentOf(response, span) {
  */
 function unreachable(member, cause) {
   const reason = cause?.cause?.message || cause?.cause?.code || cause?.message || String(cause);
-  return new WeirError("unreachable", `${member.host}: ${reason}`, {safeToRetry: true, cause});
+  // Only Node says whether it was the handshake that failed.
+  const mayBePlain = member.plainUrl && /^(EPROTO|ERR_SSL_.*|)$/.test(cause?.cause?.code ?? "");
+  const advice = mayBePlain ? `; if this port has no TLS, write ${member.plainUrl}` : "";
+  return new WeirError("unreachable", `${member.host}: ${reason}${advice}`, {safeToRetry: true, cause});
 }
 
 /** @param {unknown} error @returns {error is WeirError} */
@@ -160,7 +163,7 @@ export class Requests {
   /** @param {import("./weir.js").ConnectOptions} options */
   constructor(options) {
     const {servers, learnMembers = true, deadline = 10_000, answerTimeout = 6_000, silenceTimeout = 40_000} = options;
-    this.members = new Members(servers);
+    this.members = new Members(servers, Boolean(options.token || options.tokenFile));
     this.newIdentity = identitiesOf(options);
     this.#transports = chooseTransports(options);
     this.deadline = deadline;

@@ -6,7 +6,7 @@ export function connect(options: ConnectOptions): Weir;
 export interface ConnectOptions {
   /**
    * `HOST:PORT`, `http://HOST` or `https://HOST`, the last two also with a proxy's path. One is enough, as the client
-   * learns the others from it.
+   * learns the others from it. With a token, `HOST:PORT` beyond loopback means https.
    */
   servers: string | string[];
   /** Sent to these servers and to members of the cluster, and to nobody else. */

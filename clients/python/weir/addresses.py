@@ -1,5 +1,6 @@
 """Addresses of servers, as people type them and as the cluster lists them."""
 
+import ipaddress
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -41,21 +42,34 @@ def bare(text: str) -> str:
     return text
 
 
-def parse_address(text: str) -> Address:
-    """Parses HOST:PORT, http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]."""
+def is_loopback(host: str) -> bool:
+    """The addresses that mean "any" also lead to this machine."""
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host.lower() == "localhost"
+    return address.is_loopback or address.is_unspecified
+
+
+def parse_address(text: str, *, has_token: bool = False) -> Address:
+    """Parses HOST:PORT, http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]. With a token, HOST:PORT beyond
+    loopback means https."""
     match = ADDRESS.fullmatch(bare(text))
     if match:
         scheme = (match[1] or "").lower()
         port = int(match[4]) if match[4] else DEFAULT_PORTS.get(scheme, 0)
         if 0 < port < 65_536 and (scheme or not match[5]):
-            return Address(match[2] or match[3], port, scheme == "https", match[5])
+            host = match[2] or match[3]
+            encrypted = scheme == "https" if scheme else has_token and not is_loopback(host)
+            return Address(host, port, encrypted, match[5])
     raise ValueError(f"{text!r} is not HOST:PORT or a URL, such as 127.0.0.1:7400 or https://weir.example")
 
 
-def parse_addresses(texts: str | Iterable[str]) -> tuple[Address, ...]:
+def parse_addresses(texts: str | Iterable[str], *, has_token: bool = False) -> tuple[Address, ...]:
     """Parses a list, also one text with commas, semicolons or blanks between the addresses."""
     joined = bare(texts) if isinstance(texts, str) else ",".join(texts)
-    found = dict.fromkeys(parse_address(text) for text in re.split(r"[,;\s]+", joined) if bare(text))
+    each = filter(bare, re.split(r"[,;\s]+", joined))
+    found = dict.fromkeys(parse_address(text, has_token=has_token) for text in each)
     if not found:
         raise ValueError("no server is named; write HOST:PORT, such as 127.0.0.1:7400")
     return tuple(found)

@@ -27,11 +27,11 @@ class Settings:
         token_retry_s: float = RETRY_S,
     ) -> None:
         server = server or bare(environment.get("WEIR_SERVER", "")) or dev_servers(environment) or DEFAULT_SERVER
-        self.servers = parse_addresses(server)
         self.token_source = find_token(token, token_file, token_retry_s, environment)
+        self.servers = parse_addresses(server, has_token=self.token_source.exists)
         self.ca_file = ca_file or bare(environment.get("WEIR_CA", "")) or None
         plain = next((server for server in self.servers if not server.encrypted), None)
-        if (self.token or callable(token)) and plain and any(server.encrypted for server in self.servers):
+        if self.token_source.exists and plain and any(server.encrypted for server in self.servers):
             raise ValueError(f"the token is for https, so it cannot be shown to {plain.url}; name only https servers")
         # A file that cannot be used is reported at once. The system's certificates are loaded only when needed.
         self._tls = trusting(self.ca_file) if self.ca_file else None

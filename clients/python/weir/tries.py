@@ -2,6 +2,7 @@
 
 import math
 import random
+import ssl
 import time
 from collections import Counter
 
@@ -87,6 +88,8 @@ class Tries:
 
     def not_sent(self, reason: object) -> None:
         self._late_connections[self.server] += has_timed_out(reason)
+        if has_failed_handshake(reason):
+            reason = f"{reason}; if this port has no TLS, write {self.server.url.replace('https', 'http', 1)}"
         self._note(reason)
 
     def _note(self, reason: object) -> None:
@@ -165,3 +168,10 @@ class Tries:
 
 def has_timed_out(reason: object) -> bool:
     return isinstance(reason, Failure) and reason.timed_out
+
+
+def has_failed_handshake(reason: object) -> bool:
+    """Whether TLS has failed before there was a certificate to refuse."""
+    while isinstance(reason, Failure):
+        reason = reason.__cause__
+    return isinstance(reason, ssl.SSLError) and not isinstance(reason, ssl.SSLCertVerificationError)
