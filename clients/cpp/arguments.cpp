@@ -9,6 +9,7 @@
 #include "clients/cpp/worker.hpp"
 #include "values/event_marks.hpp"
 #include "values/time.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::client {
 namespace {
@@ -31,7 +32,7 @@ std::unexpected<Error> over_limit(std::string_view what, std::size_t max, std::s
 
 /// Most fields are empty, and a BatchPublisher checks millions of events a second.
 bool is_text(std::string_view text) {
-  return text.empty() || is_utf8(text);
+  return text.empty() || values::is_utf8(text);
 }
 
 bool is_header_safe(std::string_view text) {

@@ -11,12 +11,12 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
-#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 #include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
+#include "values/utf8.hpp"
 #include "wire/client_message.hpp"
 
 namespace weir::client {
@@ -24,6 +24,9 @@ namespace weir::client {
 namespace {
 
 using std::chrono::milliseconds;
+
+/// Below this feature level, a member would store `last` and `ttl` without acting on them.
+constexpr std::uint64_t kLevelOfMarks = 6;
 
 Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
   auto bytes = builder.finish();
@@ -74,7 +77,7 @@ Result<wire::PublishView> encode_batch(std::string_view topic, std::span<const O
                          .headers = {},
                          .body = event.data};
     if (view.content_type.empty()) {
-      view.content_type = is_utf8(event.data) ? "text/plain" : "application/octet-stream";
+      view.content_type = values::is_utf8(event.data) ? "text/plain" : "application/octet-stream";
     }
     add_headers(view, event, texts);
     builder.add(view);
@@ -242,7 +245,7 @@ std::unique_ptr<BatchPublisher::InFlight> BatchPublisher::merge_batches() {
 }
 
 bool BatchPublisher::may_send(const Batch& batch) {
-  return !batch.events.has_marks() || socket_.has_level(older::kLevelOfMarks, deadline_of(queue_.front()));
+  return !batch.events.has_marks() || socket_.has_level(kLevelOfMarks, deadline_of(queue_.front()));
 }
 
 void BatchPublisher::await_response(Deadline deadline) {

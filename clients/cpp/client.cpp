@@ -132,7 +132,6 @@ struct Client::Call {
   std::string token;        // of the last attempt
   bool redirected = false;  // the current member is asked at once: it is new, or the token is
   std::size_t redirections = 0;
-  bool waits_for_level = true;
   bool maybe_done = false;      // an earlier attempt was handed over and its answer lost
   bool was_refused = false;     // a broker has said that an attempt did nothing
   milliseconds answer_took{0};  // how long the last answer took, as when a broker waits for a leader
@@ -213,12 +212,6 @@ Result<HttpResponse> Client::ask_leader(const HttpRequest& request) {
 
 Result<HttpResponse> Client::ask_twice(const HttpRequest& request) {
   return send(request, Repeat::always_safe, "");
-}
-
-Result<HttpResponse> Client::ask_if_supported(const HttpRequest& request) {
-  Call call(Repeat::always_safe, "", options_);
-  call.waits_for_level = false;
-  return send(request, call);
 }
 
 void Client::learn_members() {
@@ -345,7 +338,7 @@ std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& c
                                                            : ", which is not a known member");
   }
   auto error = refusal(call.what, problem);
-  if ((!call.waits_for_level && problem.name() == "older-members") || !call.tries.refused(error, call.deadline)) {
+  if (!call.tries.refused(error, call.deadline)) {
     error.is_after_lost_answer = call.maybe_done;
     return std::unexpected(std::move(error));
   }

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 #include "clients/cpp/event.hpp"
 #include "clients/cpp/group_memory.hpp"
@@ -52,10 +51,6 @@ struct ClientOptions {
   /// `servers` as they are reached.
   [[nodiscard]] std::vector<Endpoint> endpoints() const;
 };
-template <>
-inline constexpr auto kBound<ClientOptions> = std::tuple(
-    &ClientOptions::servers, &ClientOptions::deadline, &ClientOptions::connect_timeout, &ClientOptions::answer_timeout,
-    &ClientOptions::learning, &ClientOptions::token, &ClientOptions::ca_file);
 
 /// Publishes to and reads from a cluster over HTTP. One thread at a time; every call blocks, at most until the
 /// deadline.
@@ -101,8 +96,6 @@ class Client {
   [[nodiscard]] Result<HttpResponse> ask_leader(const HttpRequest& request);
   /// The same for a request that may be carried out twice without harm: also tried again when its answer was lost.
   [[nodiscard]] Result<HttpResponse> ask_twice(const HttpRequest& request);
-  /// Like ask_twice, but does not wait for the cluster to reach a feature level: `older-members` is refused at once.
-  [[nodiscard]] Result<HttpResponse> ask_if_supported(const HttpRequest& request);
 
   /// Asks the current member for the list of members; best effort. Publishing and reading do this by themselves.
   void learn_members();

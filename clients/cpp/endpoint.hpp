@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 
 namespace weir::client {
@@ -28,8 +27,6 @@ struct Endpoint {
   std::strong_ordering operator<=>(const Endpoint& other) const;
   bool operator==(const Endpoint& other) const { return std::is_eq(*this <=> other); }
 };
-template <>
-inline constexpr auto kBound<Endpoint> = std::tuple(&Endpoint::host, &Endpoint::port);
 
 /// Parses "host:port" or "[v6]:port". With a token, a client uses TLS for those beyond loopback; "http://" prevents it.
 /// "https://host:port" is reached over TLS; without a port, it means 443. A path may follow, as in

@@ -2,18 +2,12 @@
 
 #include <utility>
 
-#include "clients/cpp/older_brokers.hpp"
-
 namespace weir::client {
 
 std::string_view Problem::name() const {
   constexpr std::string_view kNamespace = "urn:weir:problem:";
   const std::string_view all = type;
   return all.starts_with(kNamespace) ? all.substr(kNamespace.size()) : all;
-}
-
-bool Error::is_unknown_parameter(std::string_view name) const {
-  return problem && problem->reason == "unknown-parameter" && problem->unknown_name == name;
 }
 
 namespace {
@@ -28,12 +22,10 @@ std::string title_of(unsigned status) {
 }  // namespace
 
 Error refusal(std::string_view context, Problem problem) {
-  if (problem.reason.empty()) { older::take_reason_from_wording(problem); }
   std::string text(context);
   if (!text.empty()) { text += ": "; }
   text += problem.title.empty() ? title_of(problem.status) : problem.title;
   if (!problem.detail.empty()) { text += ": " + problem.detail; }
-  if (older::lacks_feature(problem)) { text += "; the broker is too old for this, upgrade it"; }
   return Error{.code = errc::refused, .text = std::move(text), .problem = std::move(problem)};
 }
 

@@ -7,8 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "clients/cpp/bindings.hpp"
-
 namespace weir::client {
 
 /// What a caller can do about a failure; the exit codes of the command line follow it.
@@ -29,7 +27,7 @@ struct Problem {
   std::optional<std::chrono::milliseconds> retry_after;
   std::optional<std::uint64_t> offset;  ///< of the original event, for `id-reuse`
   std::optional<std::uint64_t> line;    ///< the line of a batch, for `bad-request`
-  /// Tells errors of one type apart, such as "dedup-off"; empty if there is none. Also set for older brokers.
+  /// Tells errors of one type apart, such as "dedup-off"; empty if there is none.
   std::string reason = {};
   std::string unknown_name = {};            ///< the parameter or member that the broker does not know
   std::optional<std::uint64_t> burst = {};  ///< the most events in a request, for the reason "burst-exceeded"
@@ -38,9 +36,6 @@ struct Problem {
   /// `type` without its namespace: "no-leader".
   [[nodiscard]] std::string_view name() const;
 };
-template <>
-inline constexpr auto kBound<Problem> = std::tuple(&Problem::type, &Problem::title, &Problem::status, &Problem::detail,
-                                                   &Problem::retry_after, &Problem::offset, &Problem::line);
 
 struct Error {
   errc code = errc::bad_answer;
@@ -60,8 +55,6 @@ struct Error {
   [[nodiscard]] bool is_quota_exceeded() const { return problem && problem->name() == "quota-exceeded"; }
   /// 429 until the deadline: the token publishes faster than it may. `problem->retry_after` says when it may again.
   [[nodiscard]] bool is_rate_limited() const { return problem && problem->name() == "rate-limited"; }
-  /// 400: the broker does not know this query parameter, because it is older than the client.
-  [[nodiscard]] bool is_unknown_parameter(std::string_view name) const;
 };
 
 template <class T>

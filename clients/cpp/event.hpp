@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 
 /// What is published and what is read, as values.
@@ -46,10 +45,6 @@ struct OutgoingEvent {
   std::optional<std::chrono::milliseconds> ttl = {};
   bool replace = false;  ///< this delayed event replaces the one that waits with its topic, source and key
 };
-template <>
-inline constexpr auto kBound<OutgoingEvent> =
-    std::tuple(&OutgoingEvent::data, &OutgoingEvent::id, &OutgoingEvent::source, &OutgoingEvent::key,
-               &OutgoingEvent::content_type, &OutgoingEvent::headers);
 
 /// Where one event is stored.
 struct Published {
@@ -66,10 +61,6 @@ struct Published {
   /// True if the event waits for its time. It has no offset, position, cursor or time until then.
   [[nodiscard]] bool is_scheduled() const { return !deliver_at.empty(); }
 };
-template <>
-inline constexpr auto kBound<Published> =
-    std::tuple(&Published::topic, &Published::offset, &Published::position, &Published::cursor, &Published::id,
-               &Published::time, &Published::duplicate);
 
 struct BatchPublished {
   std::vector<Published> results;  ///< one per event, in order
@@ -84,9 +75,6 @@ struct BatchPublished {
     results.push_back(std::move(result));
   }
 };
-template <>
-inline constexpr auto kBound<BatchPublished> =
-    std::tuple(&BatchPublished::results, &BatchPublished::stored, &BatchPublished::duplicates, &BatchPublished::cursor);
 
 /// How payloads travel to a reader.
 enum class Payload {
@@ -122,10 +110,6 @@ struct ReceivedEvent {
   std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<BatchPart> batch = {};
 };
-template <>
-inline constexpr auto kBound<ReceivedEvent> =
-    std::tuple(&ReceivedEvent::topic, &ReceivedEvent::offset, &ReceivedEvent::position, &ReceivedEvent::cursor,
-               &ReceivedEvent::id, &ReceivedEvent::time, &ReceivedEvent::data, &ReceivedEvent::json);
 
 /// Returns the W3C trace context of an event, if it has one. An event with these `headers` continues the trace.
 [[nodiscard]] Headers trace_of(const ReceivedEvent& event);

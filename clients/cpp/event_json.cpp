@@ -7,8 +7,10 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::client {
 namespace {
@@ -38,7 +40,7 @@ bool is_json(std::string_view text) {
 /// published alone or in a batch.
 std::string_view guessed_type(std::string_view data) {
   if (is_json(data)) { return "application/json"; }
-  return is_utf8(data) ? "text/plain" : "application/octet-stream";
+  return values::is_utf8(data) ? "text/plain" : "application/octet-stream";
 }
 
 bool has_outer_blank(std::string_view text) {
@@ -55,7 +57,7 @@ void add_data(std::string& line, std::string_view data, std::string_view content
     line.append("\":").append(data);
     return;
   }
-  if (!json && is_utf8(data)) {
+  if (!json && values::is_utf8(data)) {
     constexpr std::size_t kFewEscapesBytes = 16;
     if (const std::string text = json_quoted(data); text.size() <= data.size() / 3 * 4 + kFewEscapesBytes) {
       line.append("\":").append(text);
@@ -66,7 +68,7 @@ void add_data(std::string& line, std::string_view data, std::string_view content
 }
 
 std::string bytes_member(std::string_view name, std::string_view bytes) {
-  if (is_utf8(bytes)) { return json_quoted(name) + ':' + json_quoted(bytes); }
+  if (values::is_utf8(bytes)) { return json_quoted(name) + ':' + json_quoted(bytes); }
   return json_quoted(std::string(name) + "_base64") + ':' + json_quoted(base64_encode(bytes));
 }
 
@@ -213,7 +215,7 @@ namespace {
 std::string json_without_frame_fields(std::string_view line) {
   std::string json = "{";
   for (const auto& [name, value] :
-       json_members(line).value_or(std::vector<std::pair<std::string_view, std::string_view>>{})) {
+       values::json_members(line).value_or(std::vector<std::pair<std::string_view, std::string_view>>{})) {
     if (name == "op" || name == "sid") { continue; }
     json.append(json.size() == 1 ? "\"" : ",\"").append(name).append("\":").append(value);
   }
@@ -271,7 +273,7 @@ Result<ReceivedEvent> decode_event(std::string_view line) {
 }
 
 Result<std::vector<ReceivedEvent>> decode_events(std::string_view body) {
-  const auto items = json_items(json_member(body, "events").value_or(""));
+  const auto items = values::json_items(json_member(body, "events").value_or(""));
   if (!items) { return not_a("a list of events", body); }
   std::vector<ReceivedEvent> events;
   for (const std::string_view item : *items) {

@@ -20,7 +20,7 @@ Result<std::vector<std::string>> header_terms(const Headers& headers) {
   return terms;
 }
 
-/// A single term is a string, as brokers without lists of keys need it.
+/// A single term is a string, and several are a list.
 Result<std::string> terms_member(std::string_view name, const std::vector<std::string>& terms) {
   if (terms.empty()) { return std::string(); }
   std::string list;

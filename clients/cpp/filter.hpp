@@ -1,4 +1,4 @@
-// Which events a read or a subscription returns. The broker filters; one that is too old for a filter refuses it.
+// Which events a read or a subscription returns. The broker filters.
 // Pure: no thread rule.
 #pragma once
 

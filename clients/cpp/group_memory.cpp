@@ -10,8 +10,6 @@ namespace {
 
 /// A cluster has no more.
 constexpr std::size_t kRememberedGroupsMax = 1024;
-/// A worker outlives the upgrade of its cluster. Finding that out costs one refused request each time.
-constexpr std::chrono::minutes kOlderBrokerRecheck{1};
 
 }  // namespace
 
@@ -42,14 +40,6 @@ std::string GroupMemory::claim_id(std::string_view group) {
 
 void GroupMemory::note_leased(std::string_view group) {
   entry(group).claim_id.clear();
-}
-
-bool GroupMemory::repeats_claims() const {
-  return std::chrono::steady_clock::now() >= plain_until_;
-}
-
-void GroupMemory::note_older_broker() {
-  plain_until_ = std::chrono::steady_clock::now() + kOlderBrokerRecheck;
 }
 
 GroupMemory::Group& GroupMemory::entry(std::string_view group) {

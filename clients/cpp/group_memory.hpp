@@ -1,7 +1,6 @@
 // What a Client remembers from one claim to the next. It belongs to that client, and has its thread rule.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -31,10 +30,6 @@ class GroupMemory {
   [[nodiscard]] std::string claim_id(std::string_view group);
   void note_leased(std::string_view group);
 
-  /// False for a while after `note_older_broker`: requests then leave out `claim_id` and `next`.
-  [[nodiscard]] bool repeats_claims() const;
-  void note_older_broker();
-
  private:
   struct Group {
     Shape shape = {};
@@ -43,7 +38,6 @@ class GroupMemory {
   Group& entry(std::string_view group);
 
   std::map<std::string, Group, std::less<>> groups_;
-  std::chrono::steady_clock::time_point plain_until_ = std::chrono::steady_clock::time_point::min();
 };
 
 }  // namespace weir::client

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/error.hpp"
 
 namespace weir::client {
@@ -29,11 +28,8 @@ struct GroupLeaseView {
   std::string to;
   std::string expires;
   std::uint64_t deliveries = 0;              ///< how often its event was handed out alone
-  std::optional<std::uint64_t> events = {};  ///< how many it holds; older brokers do not say
+  std::optional<std::uint64_t> events = {};  ///< how many it holds
 };
-template <>
-inline constexpr auto kBound<GroupLeaseView> =
-    std::tuple(&GroupLeaseView::lease, &GroupLeaseView::from, &GroupLeaseView::to, &GroupLeaseView::expires);
 
 /// A range of events that was given back, or whose lease has expired.
 struct WaitingView {
@@ -51,7 +47,7 @@ struct WaitingView {
   std::string key;
   std::string time;
   std::uint32_t partition = 0;
-  std::string first_cursor = {};  ///< what resolve_waiting() takes; older brokers do not say
+  std::string first_cursor = {};  ///< what resolve_waiting() takes
 };
 
 /// What a group of Kafka's clients has committed in one partition.
@@ -83,7 +79,7 @@ struct GroupView {
   std::uint64_t dead = 0;            ///< events that wait to be stored there
   Order order = Order::none;
   std::uint64_t lanes = 0;  ///< 0 without an order
-  /// Events that are left to do. Older brokers report neither this nor the members below.
+  /// Events that are left to do.
   std::optional<std::uint64_t> unfinished = {};
   std::uint64_t waiting = 0;                     ///< events that wait for a redelivery
   std::uint64_t blocked = 0;                     ///< events in lanes behind a waiting or dead event
@@ -91,9 +87,6 @@ struct GroupView {
   std::vector<WaitingView> oldest_waiting = {};  ///< up to 10
   std::optional<KafkaGroupView> kafka = {};      ///< set for a group of Kafka's clients, which has no cursor or leases
 };
-template <>
-inline constexpr auto kBound<GroupView> = std::tuple(&GroupView::group, &GroupView::patterns, &GroupView::cursor,
-                                                     &GroupView::generation, &GroupView::lag, &GroupView::leases);
 /// Decodes a response that describes one group.
 [[nodiscard]] Result<GroupView> decode_group(std::string_view body);
 /// Decodes the response to GET /v1/groups.

@@ -11,7 +11,6 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
-#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 
 namespace weir::client {
@@ -58,13 +57,6 @@ std::string creation_query(const ClaimOptions& options) {
   return query;
 }
 
-std::string claim_gap_detail(const std::string& gap) {
-  if (gap.empty()) { return {}; }
-  const auto object = json_object(gap);
-  const auto detail = object ? json_text(*object, "detail") : std::nullopt;
-  return detail.value_or(older::gap_detail(gap));
-}
-
 Result<GroupClaim> decode_claim(std::string_view body) {
   const auto object = json_object_without(body, "events");
   if (!object || text_or(*object, "lease").empty()) { return not_a("a claim", body); }
@@ -77,7 +69,7 @@ Result<GroupClaim> decode_claim(std::string_view body) {
                    .cursor = text_or(*object, "cursor"),
                    .gap = std::string(json_member(body, "gap").value_or("")),
                    .deliveries = json_u64(*object, "deliveries").value_or(0)};
-  claim.gap_detail = claim_gap_detail(claim.gap);
+  claim.gap_detail = text_or(object_from(*object, "gap"), "detail");
   return claim;
 }
 
@@ -89,35 +81,19 @@ Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view gr
   return *std::move(claimed);
 }
 
-Result<HttpResponse> send_claim(Client& client, std::string_view group, const std::string& target) {
-  GroupMemory& memory = client.group_memory();
-  if (memory.repeats_claims()) {
-    auto response = client.ask_twice(json_request("POST", target + "&claim_id=" + memory.claim_id(group), {}));
-    if (response || !response.error().is_unknown_parameter("claim_id")) { return response; }
-    memory.note_older_broker();
-  }
-  return client.ask_leader(json_request("POST", target, {}));
-}
-
 enum class Retry : std::uint8_t { safe = 1, unsafe = 2 };
 
 Result<HttpResponse> send_retrying(Client& client, const HttpRequest& request, Retry retry) {
   return retry == Retry::safe ? client.ask_twice(request) : client.ask_leader(request);
 }
 
-/// Sends a request that commits, and asks for the next claim with it unless the broker is too old.
-Result<HttpResponse> send_with_next(Client& client, std::string_view group, const HttpRequest& request, Retry retry,
+/// Sends a request that commits, and asks for the next claim with it.
+Result<HttpResponse> send_with_next(Client& client, std::string_view group, HttpRequest request, Retry retry,
                                     const NextClaim& next) {
-  GroupMemory& memory = client.group_memory();
-  if (!memory.repeats_claims()) { return send_retrying(client, request, retry); }
-  HttpRequest joined = request;
-  add_parameter(joined.target, "next", std::to_string(next.max));
-  add_parameter(joined.target, "next_lease", std::to_string(next.lease.count()) + "ms");
-  add_parameter(joined.target, "claim_id", memory.claim_id(group));
-  if (next.payload == Payload::exact) { add_parameter(joined.target, "data", "base64"); }
-  auto response = send_retrying(client, joined, retry);
-  if (response || !response.error().is_unknown_parameter("next")) { return response; }
-  memory.note_older_broker();
+  add_parameter(request.target, "next", std::to_string(next.max));
+  add_parameter(request.target, "next_lease", std::to_string(next.lease.count()) + "ms");
+  add_parameter(request.target, "claim_id", client.group_memory().claim_id(group));
+  if (next.payload == Payload::exact) { add_parameter(request.target, "data", "base64"); }
   return send_retrying(client, request, retry);
 }
 
@@ -214,11 +190,6 @@ Result<GroupAnswer> resolve_waiting(Client& client, std::string_view group, std:
   return answer_of(client.ask_leader(json_request("POST", target_of(group, "waiting"), boost::json::serialize(body))));
 }
 
-Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
-                                     std::string_view topic) {
-  return change_group(client, group, {.dead_letters = GroupChange::DeadLetters{max_deliveries, std::string(topic)}});
-}
-
 Result<GroupAnswer> change_group(Client& client, std::string_view group, const GroupChange& change) {
   if (auto valid = check_lanes(change.order.value_or(Order::none), change.lanes); !valid) {
     return std::unexpected(std::move(valid.error()));
@@ -251,11 +222,12 @@ Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group, 
   const auto patience = std::max(client.options().answer_timeout - kAnswerMargin, milliseconds(0));
   auto left = options.wait;
   while (true) {
-    // A claim that may create the group does not wait: older brokers would create it again if it is removed meanwhile.
+    // A claim that may create the group does not wait: its retry would bring back a group that was removed meanwhile.
     const bool creates = !options.topics.empty() && !client.group_memory().has_joined(group, shape);
     const auto wait = creates ? milliseconds(0) : std::min(left, patience);
     const std::string target = claim_target(group, options, wait) + (creates ? creation_query(options) : "");
-    const auto response = send_claim(client, group, target);
+    const auto response =
+        client.ask_twice(json_request("POST", target + "&claim_id=" + client.group_memory().claim_id(group), {}));
     if (!response) { return std::unexpected(response.error()); }
     if (creates) { client.group_memory().note_joined(group, shape); }
     if (response->status != 204) { return take_claim(client, group, response->body); }
@@ -286,12 +258,8 @@ Result<GroupAnswer> nack_group(Client& client, std::string_view group, std::stri
   boost::json::object body{{"lease", lease}};
   if (options.delay.count() > 0) { body["delay"] = std::to_string(options.delay.count()) + "ms"; }
   if (!options.reason.empty()) { body["reason"] = options.reason; }
-  const HttpRequest counted = json_request("POST", target_of(group, "nack"), boost::json::serialize(body));
-  if (options.count) { return answer_of(client.ask_twice(counted)); }
-  body["count"] = false;
-  auto response = client.ask_if_supported(json_request("POST", counted.target, boost::json::serialize(body)));
-  const bool is_unsupported = !response && older::lacks_uncounted_nack(response.error());
-  return answer_of(is_unsupported ? client.ask_if_supported(counted) : std::move(response));
+  if (!options.count) { body["count"] = false; }
+  return answer_of(client.ask_twice(json_request("POST", target_of(group, "nack"), boost::json::serialize(body))));
 }
 
 Result<BatchPublished> publish_batch(Client& client, const Batch& batch) {

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/group_view.hpp"
 
@@ -21,8 +20,6 @@ struct GroupAnswer {
   std::string json;
   std::string expires;  ///< of a renewed lease
 };
-template <>
-inline constexpr auto kBound<GroupAnswer> = std::tuple(&GroupAnswer::group, &GroupAnswer::json);
 
 /// Creates the group if it does not exist. `from` is where it then begins; empty means earliest. If the group exists
 /// with other topics, or with another order than one that is named: errc::refused. `lanes`: 0 = the broker's default.
@@ -36,17 +33,15 @@ inline constexpr auto kBound<GroupAnswer> = std::tuple(&GroupAnswer::group, &Gro
 /// Moves the group to the event at this offset of `topic`, which may be empty if the group reads only one.
 [[nodiscard]] Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset,
                                                 std::string_view topic, std::uint32_t partition = 0);
-/// Events that were lost or given back `max_deliveries` times go to `topic`. 0 and an empty topic turn that off.
-[[nodiscard]] Result<GroupAnswer> set_dead_letters(Client& client, std::string_view group, std::uint64_t max_deliveries,
-                                                   std::string_view topic);
 
 /// What is not set stays as it is.
 struct GroupChange {
+  /// Events that were lost or given back `max_deliveries` times go to `topic`. 0 and an empty topic turn that off.
   struct DeadLetters {
     std::uint64_t max_deliveries = 0;
     std::string topic = {};
   };
-  std::optional<DeadLetters> dead_letters = {};  ///< as for set_dead_letters
+  std::optional<DeadLetters> dead_letters = {};
   std::optional<Order> order = {};
   std::uint64_t lanes = 0;  ///< only with an order; 0 = the broker's default
 };
@@ -77,10 +72,6 @@ struct ClaimOptions {
   Order order = Order::none;  ///< as for create_group; needs `topics`
   std::uint64_t lanes = 0;
 };
-template <>
-inline constexpr auto kBound<ClaimOptions> =
-    std::tuple(&ClaimOptions::topics, &ClaimOptions::from, &ClaimOptions::max, &ClaimOptions::lease,
-               &ClaimOptions::wait, &ClaimOptions::payload);
 
 struct GroupClaim {
   std::string lease;
@@ -93,14 +84,11 @@ struct GroupClaim {
   std::uint64_t deliveries = 0;
   std::string gap_detail = {};  ///< `gap` as a sentence that names the topic and the cause
 };
-template <>
-inline constexpr auto kBound<GroupClaim> = std::tuple(&GroupClaim::lease, &GroupClaim::generation, &GroupClaim::expires,
-                                                      &GroupClaim::events, &GroupClaim::cursor, &GroupClaim::gap);
 /// Claims the next events that no other worker has; returns nothing if there were none in time. Check GroupClaim::gap,
 /// or use a Worker, which does.
 ///
 /// Claims carry a `claim_id`, which the client keeps until it has received a lease. So if a response is lost, the retry
-/// or the next claim returns that lease. With older brokers, such a lease stays unused until it expires.
+/// or the next claim returns that lease.
 ///
 /// A client creates a group once. If the group is removed after that, claims are refused with "not-found" until
 /// create_group is called, so that nobody processes all events again by accident.
@@ -118,8 +106,8 @@ struct NextClaim {
   std::chrono::milliseconds lease{30'000};
   Payload payload = Payload::shown;
 };
-/// Like commit_group, and returns the next claim. Nothing: the commit is stored, and there are no events now or the
-/// broker is too old for this; call `claim`.
+/// Like commit_group, and returns the next claim. Nothing: the commit is stored, and there are no events now;
+/// call `claim`.
 [[nodiscard]] Result<std::optional<GroupClaim>> commit_and_claim(Client& client, std::string_view group,
                                                                  std::string_view lease, std::string_view cursor,
                                                                  const NextClaim& next);
@@ -132,12 +120,9 @@ struct NextClaim {
 struct NackOptions {
   std::chrono::milliseconds delay{0};  ///< nobody gets the events before that
   std::string reason = {};             ///< its first line is kept for the dead letter
-  /// False: the worker stops, and this delivery does not count towards a dead letter. A cluster below feature level 5
-  /// counts it all the same.
+  /// False: the worker stops, and this delivery does not count towards a dead letter.
   bool count = true;
 };
-template <>
-inline constexpr auto kBound<NackOptions> = std::tuple(&NackOptions::delay, &NackOptions::reason);
 
 /// Gives back what the lease still holds. If the delivery counts, the events come again one at a time. "lease-lost" as
 /// for a renewal.

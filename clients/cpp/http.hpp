@@ -37,7 +37,7 @@ struct HttpResponse {
   [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 
-/// Sent with every request. Brokers echo it, except older ones.
+/// Sent with every request. Brokers echo it.
 inline constexpr std::string_view kRequestIdHeader = "Weir-Request-Id";
 
 /// Whether a broker may have acted on a request that got no answer. A broker never acts on a request that was cut

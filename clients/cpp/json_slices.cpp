@@ -4,16 +4,8 @@
 
 namespace weir::client {
 
-std::optional<std::vector<std::pair<std::string_view, std::string_view>>> json_members(std::string_view text) {
-  return values::json_members(text);
-}
-
-std::optional<std::vector<std::string_view>> json_items(std::string_view text) {
-  return values::json_items(text);
-}
-
 std::optional<std::string_view> json_member(std::string_view text, std::string_view name) {
-  const auto members = json_members(text);
+  const auto members = values::json_members(text);
   if (!members) { return std::nullopt; }
   for (const auto& [key, value] : *members) {
     if (key == name) { return value; }

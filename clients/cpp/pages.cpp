@@ -5,6 +5,7 @@
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::client {
 namespace {
@@ -58,7 +59,7 @@ Result<DelayedPage> list_delayed(Client& client, std::string_view topic, const D
   const auto response = client.get(target, "application/json");
   if (!response) { return std::unexpected(response.error()); }
   const auto members = json_object_without(response->body, "events");
-  const auto items = json_items(json_member(response->body, "events").value_or(""));
+  const auto items = values::json_items(json_member(response->body, "events").value_or(""));
   if (!members || !items) { return failure(errc::bad_answer, "the response is not a list of delayed events"); }
   DelayedPage page{.count = json_u64(*members, "count").value_or(0), .events = {}, .next = text_or(*members, "next")};
   for (const std::string_view item : *items) {

@@ -26,10 +26,6 @@ struct PageOptions {
   Payload payload = Payload::shown;
   EventFilter filter = {};  ///< `key` counts as one of its keys; repeat both for each page
 };
-template <>
-inline constexpr auto kBound<PageOptions> =
-    std::tuple(&PageOptions::from, &PageOptions::order, &PageOptions::limit, &PageOptions::key, &PageOptions::partition,
-               &PageOptions::linearizable, &PageOptions::payload);
 
 struct EventPage {
   std::vector<ReceivedEvent> events;
@@ -40,9 +36,6 @@ struct EventPage {
   /// the topic's next offset, for Batch::expect, even if its events were removed.
   std::optional<std::uint64_t> next_offset = {};
 };
-template <>
-inline constexpr auto kBound<EventPage> =
-    std::tuple(&EventPage::events, &EventPage::next, &EventPage::is_last, &EventPage::is_closed);
 
 /// A topic that does not exist is empty. Forward, events that were removed unread are the problem `gap`.
 [[nodiscard]] Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options = {});

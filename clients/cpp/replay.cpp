@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "clients/cpp/json_fields.hpp"
-#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/text.hpp"
 
 namespace weir::client {
@@ -28,11 +27,7 @@ Result<Replayed> replay_group(Client& client, std::string_view group, const Repl
   ReplayOptions rest = options;
   while (true) {
     auto response = client.ask_twice(replay_request(group, rest));
-    if (!response) {
-      Error& error = response.error();
-      if (older::lacks_replay(error)) { error.text = "the broker is too old to replay; upgrade it"; }
-      return std::unexpected(std::move(error));
-    }
+    if (!response) { return std::unexpected(std::move(response.error())); }
     const auto page = json_object(response->body).value_or(boost::json::object());
     const auto matched = json_u64(page, "matched");
     const auto next = json_u64(page, "next");

@@ -1,5 +1,4 @@
-// Whether a response belongs to its request, for brokers and proxies that do not echo Weir-Request-Id. Pure: no thread
-// rule.
+// Whether a response belongs to its request, behind a proxy that drops Weir-Request-Id. Pure: no thread rule.
 #pragma once
 
 #include "clients/cpp/http.hpp"

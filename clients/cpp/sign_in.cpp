@@ -74,7 +74,7 @@ struct SignIn::Grant {
   }
 };
 
-SignIn::SignIn(std::shared_ptr<Callback> callback)
+SignIn::SignIn(std::shared_ptr<SharedCallback> callback)
     : callback_(std::move(callback)), grant_(std::make_shared<Grant>()) {}
 
 std::optional<Result<std::string>> SignIn::poll(milliseconds retry_for) {

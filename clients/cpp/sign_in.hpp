@@ -20,20 +20,12 @@ namespace weir::client {
 [[nodiscard]] std::optional<std::chrono::milliseconds> time_to_expiry(std::string_view token);
 
 class SignIn {
-  struct Grant;
-
  public:
   using Clock = std::chrono::steady_clock;
 
-  /// What the sign-ins of one function have in common.
-  struct Callback {
-    TokenCallback::Function function;
-    std::mutex mutex;               ///< for what follows, and for those sign-ins; not held during a call
-    std::optional<Creator> caller;  ///< a call is in flight. In a child of fork(), it never returns.
-    std::vector<std::weak_ptr<Grant>> grants;
-  };
+  struct Grant;
 
-  explicit SignIn(std::shared_ptr<Callback> callback);
+  explicit SignIn(std::shared_ptr<SharedCallback> callback);
 
   /// Returns the token, and first renews it if that is due. Returns nothing while there is none and the caller should
   /// ask again: another thread is in the callback, or a retry is pending. Once the callback has failed for `retry_for`,
@@ -54,8 +46,16 @@ class SignIn {
   [[nodiscard]] Attempt call() const;
   void accept(std::string token);
 
-  std::shared_ptr<Callback> callback_;
+  std::shared_ptr<SharedCallback> callback_;
   std::shared_ptr<Grant> grant_;
+};
+
+/// What the sign-ins of one function have in common.
+struct SharedCallback {
+  TokenCallback::Function function;
+  std::mutex mutex;               ///< for what follows, and for those sign-ins; not held during a call
+  std::optional<Creator> caller;  ///< a call is in flight. In a child of fork(), it never returns.
+  std::vector<std::weak_ptr<SignIn::Grant>> grants;
 };
 
 }  // namespace weir::client

@@ -7,7 +7,6 @@
 #include "clients/cpp/event_json.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
-#include "clients/cpp/older_brokers.hpp"
 #include "clients/cpp/sign_in.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
@@ -18,7 +17,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// A full cursor resumes without a gap for what was gone before the subscription began. Older brokers ignore the query.
+/// A full cursor resumes without a gap for what was gone before the subscription began.
 constexpr std::string_view kSubscriptionsTarget = "/v1/ws?prefer=full-cursors";
 /// Events sent ahead: enough to keep a broker writing while credit travels back, few enough for a slow reader.
 constexpr std::uint64_t kCredit = 1'024;
@@ -34,21 +33,14 @@ std::string_view epoch_of(std::string_view cursor) {
   return cursor.substr(0, cursor.rfind('.'));
 }
 
-/// Returns how many events a gap names, as a number or as the ends of a range; nothing if it does not say.
+/// Returns how many events a gap names, by the ends of their offsets; nothing if it does not say.
 std::optional<std::uint64_t> count_missing(const boost::json::object& gap) {
-  if (const auto number = json_u64(gap, "missing")) { return number; }
   const auto* missing = json_at(gap, "missing");
   if (missing == nullptr || !missing->is_object()) { return std::nullopt; }
   const auto& range = missing->get_object();
-  if (const auto count = json_u64(range, "count")) { return count; }
   const auto from = json_u64(range, "from");
   const auto to = json_u64(range, "to");
   return from && to && *to >= *from ? std::optional(*to - *from + 1) : std::nullopt;
-}
-
-std::string gap_text(const boost::json::object& gap, const std::string& frame) {
-  if (auto detail = json_text(gap, "detail")) { return *std::move(detail); }
-  return older::gap_detail(json_member(frame, "missing").value_or(frame));
 }
 
 }  // namespace
@@ -175,7 +167,6 @@ Deadline Subscription::give_up_at() const {
 
 Result<void> Subscription::subscribe() {
   socket_->set_idle_timeout(options_.idle_timeout);
-  asks_for_last_ = options_.ends_with_topic && options_.until.empty() && !is_pattern(options_.pattern);
   uncredited_ = 0;
   resuming_ = !cursor_.empty();
   answer_by_ = Clock::now() + socket_.answer_patience();
@@ -192,7 +183,9 @@ std::string Subscription::subscribe_frame() const {
   std::string frame = R"({"op":"sub","sid":1,"topic":)" + json_quoted(options_.pattern);
   if (!from.empty()) { frame += ",\"from\":" + json_quoted(from); }
   if (!options_.until.empty()) { frame += ",\"until\":" + json_quoted(until_now()); }
-  if (asks_for_last_) { frame += R"(,"until":"last")"; }
+  if (options_.ends_with_topic && options_.until.empty() && !is_pattern(options_.pattern)) {
+    frame += R"(,"until":"last")";
+  }
   if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
   return frame + *filter_members_ + ",\"credit\":" + std::to_string(kCredit) + "}";
@@ -256,10 +249,6 @@ Result<void> Subscription::handle(const std::string& frame) {
 
 Result<void> Subscription::on_error_frame(std::string_view frame) {
   const auto problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
-  if (asks_for_last_ && older::lacks_until_last(problem)) {
-    asks_for_last_ = false;
-    return send(subscribe_frame());
-  }
   auto error = refusal(options_.pattern, problem);
   // A 401 with a `rid` is for the new token.
   if (renewal_ && json_member(frame, "rid").value_or("null") != "null") { socket_.note_token(renewal_->token); }
@@ -291,10 +280,8 @@ Result<void> Subscription::on_gap(const std::string& frame) {
   if (!object) { return failure(errc::bad_answer, "a gap is not JSON"); }
   const auto missed = count_missing(*object);
   if (resuming_) { finish_resuming(missed); }
-  pending_.emplace_back(Gap{.source = Gap::Source::broker,
-                            .missed = missed,
-                            .detail = gap_text(*object, frame),
-                            .cause = text_or(*object, "cause")});
+  pending_.emplace_back(
+      Gap{.missed = missed, .detail = text_or(*object, "detail"), .cause = text_or(*object, "cause")});
   return advance(json_text(*object, "resume").value_or(""));
 }
 

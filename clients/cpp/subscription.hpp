@@ -39,10 +39,6 @@ struct SubscribeOptions {
   std::chrono::milliseconds idle_timeout = WebSocket::kIdleTimeout;
   EventFilter filter = {};
 };
-template <>
-inline constexpr auto kBound<SubscribeOptions> =
-    std::tuple(&SubscribeOptions::pattern, &SubscribeOptions::from, &SubscribeOptions::payload,
-               &SubscribeOptions::connect_for, &SubscribeOptions::reconnect_for);
 
 /// The connection was lost; the subscription reconnects by itself.
 struct Lost {
@@ -63,18 +59,11 @@ struct CaughtUp {
 
 /// Events are missing. The holes that compaction leaves in a topic's offsets are no gap.
 struct Gap {
-  enum class Source {
-    broker,  ///< the broker announced it: retention, a removed topic, or a tombstone that compaction removed
-    offsets  ///< never reported; kept for programs that name it
-  };
-  Source source = Source::broker;
   std::optional<std::uint64_t> missed;  ///< nothing: their number is unknown
   std::string detail;                   ///< names the events, the topic and the cause
-  /// "retention", "deleted", "expired", "compaction" or "unknown"; empty from older brokers.
+  /// "retention", "deleted", "expired", "compaction" or "unknown".
   std::string cause = {};
 };
-template <>
-inline constexpr auto kBound<Gap> = std::tuple(&Gap::source, &Gap::missed, &Gap::detail);
 
 using Notice = std::variant<ReceivedEvent, Lost, Resumed, CaughtUp, Gap>;
 
@@ -140,7 +129,6 @@ class Subscription {
   Deadline renewal_look_at_ = Deadline::max();  // when to look for a new token
   bool was_subscribed_ = false;
   bool is_all_sent_ = false;
-  bool asks_for_last_ = false;        // on socket_, in place of an `until`
   std::optional<Deadline> began_at_;  // of the first connection
   std::deque<Notice> pending_;        // at most a few: those of one frame, taken before the next is read
   std::string cursor_;

@@ -5,17 +5,8 @@
 
 #include "values/base64.hpp"
 #include "values/percent.hpp"
-#include "values/utf8.hpp"
 
 namespace weir::client {
-
-std::size_t utf8_character(std::string_view text) {
-  return values::character_size(text);
-}
-
-bool is_utf8(std::string_view text) {
-  return values::is_utf8(text);
-}
 
 std::string base64_encode(std::string_view bytes) {
   std::string out;

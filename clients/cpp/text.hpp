@@ -6,10 +6,6 @@
 
 namespace weir::client {
 
-/// Returns the length in bytes of the well-formed UTF-8 character at the start of `text`; 0 if there is none.
-[[nodiscard]] std::size_t utf8_character(std::string_view text);
-[[nodiscard]] bool is_utf8(std::string_view text);
-
 /// Base64 as in RFC 4648, with padding.
 [[nodiscard]] std::string base64_encode(std::string_view bytes);
 [[nodiscard]] std::optional<std::string> base64_decode(std::string_view text);

@@ -110,7 +110,6 @@ std::string effect_from(const boost::json::object& effect) {
   return text_or(effect, "detail");
 }
 
-/// Older brokers refuse the parameter, as they do all that they do not know.
 Result<DryRun> dry_run(Client& client, HttpRequest request) {
   add_parameter(request.target, "dry_run", "true");
   const auto response = client.ask_twice(request);

@@ -5,10 +5,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/client.hpp"
 #include "clients/cpp/views.hpp"
 
@@ -41,9 +39,6 @@ struct TopicSettings {
 
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
-template <>
-inline constexpr auto kBound<TopicSettings> =
-    std::tuple(&TopicSettings::age, &TopicSettings::bytes, &TopicSettings::count, &TopicSettings::dedup);
 
 /// The broker's answer, decoded and as it came.
 struct TopicAnswer {
@@ -109,8 +104,6 @@ struct DryRun {
   std::string json = {};
   std::vector<std::string> not_counted = {};  ///< further effects, as sentences
 };
-template <>
-inline constexpr auto kBound<DryRun> = std::tuple(&DryRun::topics, &DryRun::events, &DryRun::losses, &DryRun::json);
 /// These change nothing. The first two take a topic, or a pattern for its defaults.
 [[nodiscard]] Result<DryRun> dry_run_change(Client& client, std::string_view name, const TopicSettings& settings);
 [[nodiscard]] Result<DryRun> dry_run_remove(Client& client, std::string_view name);

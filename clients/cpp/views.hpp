@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "clients/cpp/bindings.hpp"
 #include "clients/cpp/endpoint.hpp"
 #include "clients/cpp/error.hpp"
 
@@ -44,11 +43,6 @@ struct MemberView {
   std::string why;   ///< why it does not serve as a member does; empty = it does
   std::optional<BucketView> bucket = {};  ///< of the node that answered
 };
-template <>
-inline constexpr auto kBound<MemberView> =
-    std::tuple(&MemberView::node, &MemberView::role, &MemberView::http, &MemberView::raft, &MemberView::term,
-               &MemberView::last_index, &MemberView::commit_index, &MemberView::applied_index, &MemberView::match_index,
-               &MemberView::fsync_p99_us, &MemberView::disk_bytes, &MemberView::uptime_ms, &MemberView::healthy);
 
 /// GET /v1/cluster: what one node knows.
 struct ClusterView {
@@ -64,8 +58,6 @@ struct ClusterView {
   /// The http addresses that can be connected to.
   [[nodiscard]] std::vector<Endpoint> endpoints() const;
 };
-template <>
-inline constexpr auto kBound<ClusterView> = std::tuple(&ClusterView::self, &ClusterView::leader, &ClusterView::members);
 
 /// POST /v1/cluster/verify: what members hold as of one index.
 struct VerifiedView {
@@ -126,10 +118,6 @@ struct TopicView {
   bool closed = false;
   std::uint64_t delayed = 0;  ///< events that wait
 };
-template <>
-inline constexpr auto kBound<TopicView> =
-    std::tuple(&TopicView::topic, &TopicView::first_offset, &TopicView::next_offset, &TopicView::events,
-               &TopicView::last_time, &TopicView::bytes, &TopicView::settings);
 
 /// GET /v1/topics/{pattern}, and one row of GET /v1/defaults.
 struct DefaultsView {
@@ -166,9 +154,6 @@ struct RaftEventView {
   bool duplicate = false;
   std::uint32_t partition = 0;
 };
-template <>
-inline constexpr auto kBound<RaftEventView> =
-    std::tuple(&RaftEventView::topic, &RaftEventView::offset, &RaftEventView::id, &RaftEventView::duplicate);
 
 /// One row of GET /v1/raft/log.
 struct RaftEntryView {
@@ -199,8 +184,6 @@ struct IdView {
   std::string deliver_at = {};  ///< when a scheduled event is due, or a cancelled one was
   std::uint32_t partition = 0;
 };
-template <>
-inline constexpr auto kBound<IdView> = std::tuple(&IdView::offset, &IdView::time, &IdView::owner);
 [[nodiscard]] Result<IdView> decode_id(std::string_view body);
 
 }  // namespace weir::client

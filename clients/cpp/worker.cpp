@@ -10,6 +10,7 @@
 #include "clients/cpp/arguments.hpp"
 #include "clients/cpp/process_local.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::client {
 namespace {
@@ -43,7 +44,7 @@ std::string printable_reason(std::string_view text) {
   constexpr std::size_t kReasonBytesMax = 128;  // a broker keeps no more
   std::string reason;
   while (!text.empty() && reason.size() < kReasonBytesMax) {
-    const std::size_t size = utf8_character(text);
+    const std::size_t size = values::character_size(text);
     reason += size == 0 ? "?" : text.substr(0, size);
     text.remove_prefix(std::max<std::size_t>(size, 1));
   }

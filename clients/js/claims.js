@@ -4,7 +4,6 @@ import {checkCall} from "./arguments.js";
 import {EncodedEvents, inMs, makeId} from "./encoding.js";
 import {gapError, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
-import {lacksUncountedNack, olderMembers} from "./older_brokers.js";
 import {batchFrame, batchWrite, store} from "./publishing.js";
 
 export const kLeaseMs = 30_000;
@@ -32,7 +31,6 @@ const kSpareIdsMax = 64;
  * @property {boolean} [prefersSocket] The caller makes enough requests to be worth a WebSocket.
  *
  * @typedef {{topic: string[], from?: string, order?: string, lanes?: number}} Creation
- * @typedef {import("./older_brokers.js").NewerForm} BrokerAge Whether a client sends claim ids and `next`.
  */
 
 /**
@@ -67,11 +65,7 @@ function reasonOf(thrown) {
  * @param {Wishes} options
  */
 export async function change(requests, method, path, options) {
-  try {
-    return (await requests.send(method, `/v1/groups/${path}`, options)).body;
-  } catch (error) {
-    throw olderMembers(error) ?? error;
-  }
+  return (await requests.send(method, `/v1/groups/${path}`, options)).body;
 }
 
 /** The `claim_id` of one caller. It changes only when a response has brought a lease, so a lost response costs none. */
@@ -102,18 +96,16 @@ export class ClaimId {
 
 /** The requests that take the leases of one group. */
 export class Claims {
-  #age;
   /**
    * The ids of calls that may have left a lease behind.
    * @type {Terms[]}
    */
   #spare = [];
 
-  /** @param {Requests} requests @param {string} group @param {BrokerAge} age shared by the groups of a client */
-  constructor(requests, group, age) {
+  /** @param {Requests} requests @param {string} group */
+  constructor(requests, group) {
     this.requests = requests;
     this.group = group;
-    this.#age = age;
   }
 
   /**
@@ -142,15 +134,11 @@ export class Claims {
    */
   async claim(terms, creation, {wait = 0, deadline, signal}) {
     const path = `/v1/groups/${encodeURIComponent(this.group)}/claim`;
-    const plain = {...creation, max: terms.max, lease: inMs(terms.lease), wait: inMs(wait), data: "base64"};
-    const query = {...plain, claim_id: terms.id.use()};
+    const query = {...creation, max: terms.max, lease: inMs(terms.lease), wait: inMs(wait), data: "base64",
+      claim_id: terms.id.use()};
     const frame = terms.prefersSocket ? JSON.stringify({op: "claim", group: this.group, ...query}) : undefined;
-    const send = (/** @type {Wishes} */ form) =>
-      this.requests.send("POST", path, {...form, identity: terms.identity, repeat: true, wait, deadline, signal});
-    const sent = this.#age.send(() => send({query, frame}), () => send({query: plain}));
-    const {response, text, body} = await sent.catch((error) => {
-      throw olderMembers(error) ?? error;
-    });
+    const wishes = {query, frame, identity: terms.identity, repeat: true, wait, deadline, signal};
+    const {response, text, body} = await this.requests.send("POST", path, wishes);
     if (response.status === 204 || response.ack?.claim === null) {
       terms.id.noteEmpty();
       return null;
@@ -159,7 +147,7 @@ export class Claims {
   }
 
   /**
-   * Sends a commit, and with `terms` takes the next claim. An older broker returns no `next`.
+   * Sends a commit, and with `terms` takes the next claim.
    * @param {import("./publishing.js").Write} write
    * @param {Terms | undefined} terms
    * @param {Identity} identity
@@ -171,7 +159,7 @@ export class Claims {
     if (!terms) return send({deadline, signal});
     const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64"};
     const frame = terms.prefersSocket ? batchFrame(write, query) : undefined;
-    const result = await this.#age.send(() => send({query, frame, deadline, signal}), () => send({deadline, signal}));
+    const result = await send({query, frame, deadline, signal});
     // The id stays after null, which may stand for a claim whose outcome the broker does not know.
     if (result.next) result.next = this.#claimed(result.next, terms, write.request.context);
     return result;
@@ -215,14 +203,10 @@ export class Claim {
   async commit(publish) {
     const options = checkCall("commit", arguments);
     const results = new EncodedEvents().addAll(publish ?? [], "publish", "eventWithTopic");
-    const {next: max, nextLease: lease, onGap, deadline, signal} = options;
+    const {next: max, nextLease: lease, onGap} = options;
     if (max === undefined) return this.commitEncoded(results, undefined, options);
-    return this.#claims.withTerms({max, lease, onGap, identity: this.#identity}, async (terms) => {
-      const result = await this.commitEncoded(results, terms, options);
-      if (result.next !== undefined) return result;
-      // As with a broker that knows `next`, a claim that fails does not fail the commit.
-      return {...result, next: await this.#claims.claim(terms, undefined, {deadline, signal}).catch(() => null)};
-    });
+    const wanted = {max, lease, onGap, identity: this.#identity};
+    return this.#claims.withTerms(wanted, (terms) => this.commitEncoded(results, terms, options));
   }
 
   /**
@@ -245,16 +229,7 @@ export class Claim {
   async nack() {
     const {delay, reason, count = true, ...options} = checkCall("nack", arguments);
     const about = {delay: inMs(delay), reason: reason === undefined ? undefined : reasonOf(reason)};
-    if (!count) {
-      try {
-        await this.#change("nack", {...about, count: "false"}, {...options, giveUpOn: "older-members"});
-        return;
-      } catch (error) {
-        // A cluster that cannot release without counting still takes the events back.
-        if (!lacksUncountedNack(error)) throw error;
-      }
-    }
-    await this.#change("nack", about, options);
+    await this.#change("nack", {...about, count: count ? undefined : "false"}, options);
   }
 
   /** @param {string} verb @param {Record<string, string | undefined>} about @param {Wishes} [options] */

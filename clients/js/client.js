@@ -8,7 +8,6 @@ import {WeirError, closedError} from "./error.js";
 import {Group} from "./groups.js";
 import {Holds} from "./holds.js";
 import {getKey, keyText} from "./keys.js";
-import {newerClaims, olderMembers, reasonOfError} from "./older_brokers.js";
 import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchKey, batchWrite, cancelWrite, topicWrite} from "./publishing.js";
@@ -28,7 +27,6 @@ class Client {
   #queue;
   #connection;
   #holds;
-  #brokerAge = newerClaims();
   /** @type {Set<Table>} */
   #tables = new Set();
   /** @type {Map<import("./worker.js").Worker, Promise<void>>} */
@@ -123,8 +121,8 @@ class Client {
     } catch (error) {
       // It has been delivered. A topic that ignores ids gets a conflict too, but its event is still to come.
       const isConflict = error instanceof WeirError && error.code === "conflict";
-      if (isConflict && reasonOfError(error).reason !== "dedup-off") return false;
-      throw olderMembers(error) ?? error;
+      if (isConflict && error.problem.reason !== "dedup-off") return false;
+      throw error;
     }
   }
 
@@ -176,7 +174,7 @@ class Client {
   /** @param {string} name */
   group(name) {
     checkCall("group", arguments);
-    return new Group(this.#requests, name, {age: this.#brokerAge, runWorker: (worker) => this.#run(worker)});
+    return new Group(this.#requests, name, (worker) => this.#run(worker));
   }
 
   /** @param {import("./worker.js").Worker} worker */

@@ -208,8 +208,6 @@ export class EncodedEvents {
   lines = [];
   /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
   names = [];
-  /** Whether there are delayed events, tombstones, marks or fields of Kafka records, which older brokers refuse. */
-  needsNewBrokers = false;
   #size = 0;
   #due;
   #defaults;
@@ -252,7 +250,6 @@ export class EncodedEvents {
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);
     this.#size += size;
-    this.needsNewBrokers ||= Boolean(due || record || marks || event.tombstone);
     this.#endsWithLast = Boolean(marks?.last);
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
     this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
@@ -263,7 +260,7 @@ export class EncodedEvents {
   markLast() {
     if (this.lines.length === 0) throw badArgument("last needs an event, which closes the topic");
     if (!this.#endsWithLast) this.lines.push(`{"last":true,${this.lines.pop()?.slice(1)}`);
-    this.needsNewBrokers = this.#endsWithLast = true;
+    this.#endsWithLast = true;
   }
 
   /**

@@ -56,7 +56,6 @@ export class Feed {
   }
 
   begin() {
-    // A single value is a string, as older brokers need it for `key`.
     const choices = ["from", "until", "key", "header", "data"].map((name) => {
       const values = this.#query.getAll(name);
       return [name, values.length > 1 ? values : values[0]];
@@ -80,7 +79,7 @@ export class Feed {
     } else if (op === "subscribed") {
       const {cursor, partition} = message;
       /** @type {Record<string, string | undefined>} */
-      const head = {"Weir-Cursor": cursor, "Weir-Partition": partition?.toString(), "Preference-Applied": "finished"};
+      const head = {"Weir-Cursor": cursor, "Weir-Partition": partition?.toString()};
       this.respond({status: 200, ok: true, headers: {get: (name) => head[name] ?? null}, text: async () => "",
         feed: this});
     } else if (op === "error") {

@@ -14,8 +14,6 @@ const kClaimStepMs = 5_000;
  * @typedef {import("./requests.js").Requests} Requests
  * @typedef {import("./weir.js").CallOptions} CallOptions
  * @typedef {import("./weir.js").Group} PromisedGroup
- * @typedef {{age: import("./claims.js").BrokerAge, runWorker: (worker: Worker) => Promise<void>}} Shared by the groups
- *     of a client
  */
 
 /** @param {string[]} topics */
@@ -50,11 +48,11 @@ export class Group {
    */
   #createdWith;
 
-  /** @param {Requests} requests @param {string} name @param {Shared} shared */
-  constructor(requests, name, {age, runWorker}) {
+  /** @param {Requests} requests @param {string} name @param {(worker: Worker) => Promise<void>} runWorker */
+  constructor(requests, name, runWorker) {
     this.#runWorker = runWorker;
     this.#requests = requests;
-    this.#claims = new Claims(requests, name, age);
+    this.#claims = new Claims(requests, name);
     this.name = name;
   }
 

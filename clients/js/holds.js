@@ -7,7 +7,6 @@ import {EncodedEvents, textOf} from "./encoding.js";
 import {WeirError, badArgument, closedError} from "./error.js";
 import {HeldKey} from "./held_key.js";
 import {pauseAfter} from "./members.js";
-import {newerHolds, olderMembers} from "./older_brokers.js";
 import {pathOf} from "./publishing.js";
 import {Span, pause} from "./span.js";
 import {chooseHoldSockets} from "./transports.js";
@@ -25,7 +24,6 @@ const kLateMs = 30_000;
  * @typedef {object} Owner
  * @property {import("./requests.js").Requests} requests
  * @property {Connection} connection
- * @property {import("./older_brokers.js").NewerForm} form
  * @property {(hold: Hold) => void} onHeld
  * @property {(hold: Hold) => void} onEnd
  * @property {() => boolean} isClosed
@@ -203,28 +201,25 @@ class Hold {
   }
 
   /**
-   * Publishes on a socket if one works and the broker knows holds, and else as a heartbeat.
+   * Publishes on a socket if one works, and else as a heartbeat.
    * @param {string} line
    * @param {CallOptions} limits
    * @param {string} head begins the message on a socket
    */
   async #publish(line, limits, head = '{"hold":true,') {
-    const {requests, connection, form} = this.#owner;
+    const {requests, connection} = this.#owner;
     const [path, wishes] = [pathOf(this.topic), {...limits, identity: this.#identity, repeat: true}];
     /** @type {HeldKey | undefined} */
     let tried;
     const noteDoubt = () => void (tried?.isInDoubt && (this.#doubtUntil = performance.now() + kLateMs));
-    const onSocket = () => connection.publish(path, {...wishes, giveUpOn: "older-members"}, (channel) => {
+    const exchange = await connection.publish(path, wishes, (channel) => {
       noteDoubt();
       return tried = new HeldKey(channel, this.topic, this.key, head + line.slice(1));
-    });
-    const exchange = await form.send(onSocket, async () => undefined).finally(noteDoubt);
+    }).finally(noteDoubt);
     const held = exchange?.response.held;
     if (!held) {
       const headers = {"Content-Type": "application/x-ndjson; lines=events"};
-      await requests.send("POST", path, {...wishes, headers, body: `${line}\n`}).catch((error) => {
-        throw olderMembers(error) ?? error;
-      });
+      await requests.send("POST", path, {...wishes, headers, body: `${line}\n`});
     }
     this.#replaceSocket(held && {held, member: exchange.member, at: performance.now()});
   }
@@ -245,7 +240,6 @@ export class Holds {
   #options;
   /** @type {Connection | undefined} */
   #shared;
-  #form = newerHolds();
   /** @type {Set<Hold>} */
   #all = new Set();
   /**
@@ -279,7 +273,6 @@ export class Holds {
     const hold = new Hold({
       requests: this.#requests,
       connection: this.#connection(),
-      form: this.#form,
       onHeld: (held) => {
         if (this.#latest.get(name) !== held) this.#latest.get(name)?.yieldKey();
         this.#latest.set(name, held);

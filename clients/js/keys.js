@@ -3,7 +3,6 @@
 import {textOf} from "./encoding.js";
 import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
-import {olderMembers} from "./older_brokers.js";
 import {escaped} from "./publishing.js";
 
 /**
@@ -29,10 +28,10 @@ export async function getKey(requests, topic, key, {consistency, deadline, signa
     const {text, body} = await requests.send("GET", path, {query, deadline, signal});
     if (body?.topic !== topic) throw unknownAnswer(`GET ${path}`, text);
     return new WeirEvent(body);
-  } catch (thrown) {
-    // A broker without this route responds with 404, too.
-    const error = olderMembers(thrown) ?? thrown;
-    if (error instanceof WeirError && error.code === "not-found") return null;
+  } catch (error) {
+    // A wrong path in the server's address is `not-found` too.
+    const isMissing = error instanceof WeirError && error.code === "not-found";
+    if (isMissing && error.problem.reason !== "unknown-route") return null;
     throw error;
   }
 }

@@ -67,7 +67,7 @@ export function nodeTransport() {
           resolve(replyOf(response, text));
         });
       });
-      // A tracer may have added these, and older brokers do not know the preference.
+      // A tracer may have added these.
       if (headers.prefer === kOwnTraces) for (const name of ["traceparent", "tracestate"]) sent.removeHeader(name);
       const unwatch = span.onEnd(() => {
         reject(span.reason);

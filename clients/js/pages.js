@@ -4,7 +4,6 @@ import {textOf} from "./encoding.js";
 import {badArgument, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
 import {filterQuery} from "./filter.js";
-import {olderMembers} from "./older_brokers.js";
 
 const kHeaders = {Accept: "application/json", Prefer: "full-cursors"};
 
@@ -21,20 +20,15 @@ function noOffset() {
  */
 export async function readPage(requests, topics, options) {
   const {from, order, limit, partition, consistency, deadline, signal} = options;
-  // Older brokers refuse the parameter.
-  const query = {topic: [topics].flat(), from, order: order === "asc" ? undefined : order, limit,
+  const query = {topic: [topics].flat(), from, order, limit,
     ...filterQuery(options), partition, consistency, missing: "empty", data: "base64"};
-  try {
-    const wishes = {query, headers: kHeaders, deadline, signal};
-    const {response, text, body} = await requests.send("GET", "/v1/events", wishes);
-    if (!Array.isArray(body?.events)) throw unknownAnswer("GET /v1/events", text);
-    // There is no cursor for an offset or a time that has yet to come.
-    const next = body.cursor ? `${order === "desc" ? "before" : "after"}:${body.cursor}` : textOf(from, "from") ?? "";
-    const events = body.events.map((/** @type {any} */ event) => new WeirEvent(event));
-    const page = {events, next, isLast: body.up_to_date, isClosed: response.headers.get("Weir-Closed") === "true"};
-    if (body.cursor && typeof body.next === "number") return {...page, nextOffset: body.next};
-    return /** @type {any} */ (Object.defineProperty(page, "nextOffset", {get: noOffset}));
-  } catch (error) {
-    throw olderMembers(error) ?? error;
-  }
+  const wishes = {query, headers: kHeaders, deadline, signal};
+  const {response, text, body} = await requests.send("GET", "/v1/events", wishes);
+  if (!Array.isArray(body?.events)) throw unknownAnswer("GET /v1/events", text);
+  // There is no cursor for an offset or a time that has yet to come.
+  const next = body.cursor ? `${order === "desc" ? "before" : "after"}:${body.cursor}` : textOf(from, "from") ?? "";
+  const events = body.events.map((/** @type {any} */ event) => new WeirEvent(event));
+  const page = {events, next, isLast: body.up_to_date, isClosed: response.headers.get("Weir-Closed") === "true"};
+  if (body.cursor && typeof body.next === "number") return {...page, nextOffset: body.next};
+  return /** @type {any} */ (Object.defineProperty(page, "nextOffset", {get: noOffset}));
 }

@@ -3,7 +3,6 @@
 
 import {WeirError, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
 import {pauseAfter} from "./members.js";
-import {looseBatches} from "./older_brokers.js";
 import {Pace} from "./pace.js";
 import {explain, pathOf, renameDueTime, resultOf, shareOf, topicWrite} from "./publishing.js";
 import {requestOf} from "./requests.js";
@@ -88,8 +87,6 @@ function areResultsOf(results, calls) {
  * @returns {error is WeirError}
  */
 function isRefusal(error) {
-  // Only the delayed events and tombstones of a request need the whole cluster to be upgraded.
-  if (error instanceof WeirError && error.code === "older-members") return true;
   if (!(error instanceof WeirError) || error.safeToRetry || error.code === "outcome-unknown") return false;
   return error.status !== null && error.status >= 400 && error.status < 500 && error.status !== 401;
 }
@@ -125,7 +122,6 @@ export class PublishQueue {
   #progressAt = -Infinity;
   /** Whether a request has failed since then. */
   #hasFailed = false;
-  #looseBatches = looseBatches();
   /**
    * Set when the queue is closed.
    * @type {(() => void) | undefined}
@@ -326,7 +322,7 @@ export class PublishQueue {
         for (const call of calls) this.#fail(call, error);
       } else if (error.problem.reason === "burst-exceeded" && error.problem.burst < calls.length) {
         this.#pace.cap(error.problem.burst);
-      } else if (!this.#looseBatches.isKnown || !this.#looseBatches.note(error)) {
+      } else {
         for (const call of calls) call.callsMax = Math.ceil(calls.length / 2);
       }
     }
@@ -377,11 +373,10 @@ export class PublishQueue {
       sent = calls.filter((call) => this.#calls.has(call));
       return bodyOf(sent);
     };
-    const isAtomic = !this.#looseBatches.isKnown || calls.some(({write}) => write);
+    const isAtomic = calls.some(({write}) => write);
     const path = isAtomic ? "/v1/batch" : "/v1/batch?atomic=false";
     const headers = {"Content-Type": "application/json"};
-    const giveUpOn = calls.some(({events}) => events.needsNewBrokers) ? "older-members" : undefined;
-    const request = requestOf("POST", path, {headers, compose, repeat: true, giveUpOn});
+    const request = requestOf("POST", path, {headers, compose, repeat: true});
     const {text, body} = await this.#fly(request, calls);
     const results = body?.results;
     if (!areResultsOf(results, sent)) throw unknownAnswer(request.context, text);

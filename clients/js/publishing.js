@@ -3,7 +3,6 @@
 import {EncodedEvents, kBatchBytesMax, makeId, textOf, utf8Size} from "./encoding.js";
 import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {encodeJson, entriesOf} from "./json.js";
-import {olderMembers} from "./older_brokers.js";
 import {requestOf} from "./requests.js";
 
 /**
@@ -32,9 +31,9 @@ function areResultsOf(results, {names}) {
  * @param {EncodedEvents} events
  * @param {unknown} [body] of the request
  */
-export function explain(thrown, {names, needsNewBrokers}, body) {
+export function explain(thrown, {names}, body) {
   if (!(thrown instanceof WeirError)) return thrown;
-  let error = (needsNewBrokers && olderMembers(thrown)) || thrown;
+  let error = thrown;
   const {code, status, problem} = error;
   if (code === "too-large" && typeof body === "string" && utf8Size(body) > kBatchBytesMax) {
     const size = `with ids, headers and base64 for bytes, the request has ${utf8Size(body)} bytes`;

@@ -2,7 +2,6 @@
 
 import {textOf} from "./encoding.js";
 import {badArgument, unknownAnswer} from "./error.js";
-import {olderMembers} from "./older_brokers.js";
 import {pathOf} from "./publishing.js";
 
 /**
@@ -20,9 +19,7 @@ export async function removeEvents(requests, topic, {offset, partition, key, dry
   for (let total = 0, after; ;) {
     /** @type {Record<string, any>} */
     const query = {...selector, after, dry_run: dryRun ? true : undefined};
-    const {text, body} = await requests.send("DELETE", path, {query, repeat: true, deadline, signal}).catch((error) => {
-      throw olderMembers(error) ?? error;
-    });
+    const {text, body} = await requests.send("DELETE", path, {query, repeat: true, deadline, signal});
     const next = body?.next ?? undefined;
     const isStuck = next !== undefined && next === after;
     if (body?.topic !== topic || !Number.isInteger(body.removed) || isStuck) throw unknownAnswer(`DELETE ${path}`, text);

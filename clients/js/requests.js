@@ -41,7 +41,6 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @property {boolean} [isStream]
  * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
  * @property {boolean} [hasOwnTraces] The request is not sent by the caller of its events, and so is in no trace.
- * @property {string} [giveUpOn] an error code that is not retried
  * @property {boolean} [isPaced] The caller itself slows down after `rate-limited`, which is not retried.
  * @property {import("./transports.js").Transport} [transport] in place of the usual one
  * @property {string} [frame] the same request as a WebSocket message without `rid`, which is sent if a socket is open

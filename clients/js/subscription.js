@@ -5,7 +5,6 @@ import {badArgument, fromProblem, gapError} from "./error.js";
 import {WeirEvent, msOf} from "./events.js";
 import {filterQuery} from "./filter.js";
 import {pauseAfter} from "./members.js";
-import {cursorBehindGap, isFinishedUnsaid, lacksUntilLast, olderMembers, pageOfAnyTopic} from "./older_brokers.js";
 import {onAbort, pause} from "./span.js";
 
 const kWildcard = /[*+#]/;
@@ -50,7 +49,7 @@ export class Subscription {
   #beganAt;
   /** How many streams in a row broke before they had worked. */
   #failures = 0;
-  /** The broker said why it ends the stream, so its end is not that of the events. */
+  /** The broker said why it ends the stream. */
   #isSentAway = false;
   /**
    * The member that it named instead.
@@ -156,18 +155,9 @@ export class Subscription {
       opened.stream.close();
       if (this.#stop.signal.aborted) break;
       if (opened.stream.isHandedOver && !this.#isSentAway) await this.#open();
-      else if (await this.#isFinished(opened)) break;
       else await this.#reconnect(opened);
     }
     return null;
-  }
-
-  /** @param {Opened} ended */
-  async #isFinished({exchange, stream}) {
-    if (stream.error !== undefined || this.#isSentAway || this.#until === undefined) return false;
-    const askAgain = (/** @type {import("./requests.js").Wishes} */ form) =>
-      this.#connection.read({...this.#wishes(this.#untilNow()), ...form});
-    return isFinishedUnsaid(exchange, askAgain, this.#requests.silenceTimeout, this.#stop.signal);
   }
 
   /** @param {Opened} lost */
@@ -184,18 +174,12 @@ export class Subscription {
 
   async #open() {
     const {signal} = this.#stop;
-    const open = (/** @type {SubscribeOptions["until"]} */ until) => {
-      // A full cursor resumes without a gap for what was gone before the subscription began.
-      const prefer = until === undefined ? "full-cursors" : "full-cursors, finished";
-      return this.#connection.open({...this.#wishes(until), headers: {Accept: "application/x-ndjson", Prefer: prefer}});
-    };
-    const {exchange, stream} = await open(this.#endsAtLast ? "last" : this.#untilNow()).catch((error) => {
-      if (!this.#endsAtLast || !lacksUntilLast(error)) throw error;
-      // The next connection asks again, as it may follow an upgrade.
-      return open(undefined);
-    }).catch((error) => {
-      throw olderMembers(error) ?? error;
-    });
+    const until = this.#endsAtLast ? "last" : this.#untilNow();
+    const [topic, partition] = [this.#topics, this.#partition];
+    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, data: "base64"};
+    // A full cursor resumes without a gap for what was gone before the subscription began.
+    const headers = {Accept: "application/x-ndjson", Prefer: `full-cursors${until === undefined ? "" : ", finished"}`};
+    const {exchange, stream} = await this.#connection.open(this.#wishes(query, headers));
     this.#opened = {exchange, stream, at: performance.now()};
     if (signal.aborted) {
       stream.close();
@@ -213,36 +197,22 @@ export class Subscription {
     return exchange;
   }
 
-  /** How long the next stream or page may take. */
-  #limit() {
+  /**
+   * For the next stream or page.
+   * @param {Record<string, any>} query
+   * @param {Record<string, string>} headers
+   */
+  #wishes(query, headers) {
     const {deadline, reconnectFor = Infinity} = this.#options;
-    return this.#wasOpen ? {deadline: reconnectFor} : {deadline, isFirm: deadline !== undefined};
+    const limit = this.#wasOpen ? {deadline: reconnectFor} : {deadline, isFirm: deadline !== undefined};
+    return {query, headers, identity: this.#identity, signal: this.#stop.signal, ...limit};
   }
-
-  /**
-   * For a stream of what was not handed out yet.
-   * @param {SubscribeOptions["until"]} until
-   */
-  #wishes(until) {
-    const [topic, partition] = [this.#topics, this.#partition];
-    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, data: "base64"};
-    return {query, identity: this.#identity, signal: this.#stop.signal, ...this.#limit()};
-  }
-
-  /**
-   * Reads a page of one event at most.
-   * @type {import("./older_brokers.js").ReadPage}
-   */
-  #page = (parameters, deadline) => {
-    const query = {topic: this.#topics, partition: this.#partition, limit: 1, ...parameters};
-    const limit = deadline === undefined ? this.#limit() : {deadline};
-    const headers = {Accept: "application/json"};
-    return this.#connection.read({query, headers, identity: this.#identity, signal: this.#stop.signal, ...limit});
-  };
 
   /** The cursor behind all that was acknowledged before. As for a stream, a missing topic is no error. */
   async #latest() {
-    const {response, body} = await pageOfAnyTopic(this.#page, {from: "latest", consistency: "linear"});
+    const [topic, partition] = [this.#topics, this.#partition];
+    const query = {topic, partition, limit: 1, from: "latest", consistency: "linear", missing: "empty"};
+    const {response, body} = await this.#connection.read(this.#wishes(query, {Accept: "application/json"}));
     return body?.cursor ?? response.headers.get("Weir-Cursor");
   }
 
@@ -285,11 +255,8 @@ export class Subscription {
     if (control === "goaway") this.#successor = message.to;
     if (control === "gap") {
       const {missing, cause, detail} = message;
-      if (!this.#options.onNotice) {
-        const behind = resume ?? told ?? await cursorBehindGap(this.#page, this.#from()) ?? this.#cursor;
-        throw gapError("GET /v1/events", {...message, missing, cursor: behind});
-      }
-      this.#tell({kind: "gap", cursor, missing, ...(cause && {cause, detail})});
+      if (!this.#options.onNotice) throw gapError("GET /v1/events", {...message, missing, cursor});
+      this.#tell({kind: "gap", cursor, missing, cause, detail});
     }
     if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
     if (control === "caught-up") {

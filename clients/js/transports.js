@@ -3,7 +3,6 @@
 import {badArgument} from "./error.js";
 import {canReplaceFetch, nodeTransport} from "./node_http.js";
 import {openNodeSocket} from "./node_socket.js";
-import {withWholeReads} from "./older_brokers.js";
 import {canStream, kEndsWithRequest, kIsBrowser, kIsNode} from "./runtime.js";
 import {callTransport, openWebSocket} from "./socket_calls.js";
 
@@ -24,6 +23,22 @@ function fetchTransport(fetch) {
     const init = {method, headers: new Headers(headers), body: /** @type {BodyInit} */ (body), signal: span.signal};
     // Not every fetch() obeys its signal.
     return span.race(Promise.resolve(fetch(url + path, {...init, redirect: "manual"})));
+  };
+}
+
+/**
+ * Node's fetch() takes a cut for the end of a body that has `Connection: close`, which a proxy may add to a transfer of
+ * all events. node:http notices it.
+ * @param {Transport} raw
+ * @param {Transport} http
+ * @returns {Transport}
+ */
+function withWholeReads(raw, http) {
+  return async (member, message, span) => {
+    if (!message.isWhole || !/^\/v1\/events\b/.test(message.path)) return raw(member, message, span);
+    const {pathname, search} = new URL(member.origin + message.path);
+    const reply = await http(member, {...message, path: pathname + search}, span);
+    return {...reply, headers: new Headers(reply.fields)};
   };
 }
 

@@ -50,7 +50,7 @@ function askedPause(headers, problem) {
 export function judge({context, repeat, wishes}, {status, headers}, text) {
   const error = refusal(context, status, text);
   const isMaybeDone = status === 502 || status === 504;
-  if ((!isMaybeDone && !error.safeToRetry) || error.code === wishes.giveUpOn) throw error;
+  if (!isMaybeDone && !error.safeToRetry) throw error;
   const mayRepeat = (repeat || error.safeToRetry) && !(wishes.isPaced && error.code === "rate-limited");
   return new Failure(error, {isMaybeDone, mayRepeat, pause: askedPause(headers, error.problem)});
 }

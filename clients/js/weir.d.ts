@@ -155,7 +155,7 @@ export interface Weir {
   /**
    * Publishes an event whose key lasts while this client is connected, and about one `ttl` longer. The client publishes
    * it again after a reconnect, and if the key is deleted or replaced by an event without a `ttl`. Without a WebSocket,
-   * or with older brokers, it does so three times in each `ttl`, and cannot notice that the key is taken.
+   * it does so three times in each `ttl`, and cannot notice that the key is taken.
    *
    * @example const hold = await weir.hold("online", {typing: false}, {key: "ann/tab-1", ttl: 10_000});
    */
@@ -404,7 +404,7 @@ export interface WeirEvent<T = any> {
 /** `traceparent` and `tracestate` of W3C Trace Context; empty for an event without a trace. */
 export type Trace = Record<string, string>;
 
-/** The broker filters. One that is too old for several keys or for headers gives the error `older-members`. */
+/** The broker filters. */
 export interface FilterOptions {
   /** Only events with this key, or with one of up to 64. */
   key?: string | number | readonly (string | number)[];
@@ -467,8 +467,8 @@ export interface SubscribeOptions extends CallOptions, FilterOptions {
 export type Notice =
   /** All existing events have been read. `stale`: only those of a broker that may lack some. */
   | {kind: "caught-up"; cursor: string; stale?: boolean}
-  /** Events were removed before they were read. Older brokers give neither `cause` nor the sentence `detail`. */
-  | {kind: "gap"; cursor: string | undefined; missing: Missing; cause?: string; detail?: string}
+  /** Events were removed before they were read. `detail` says which and why, in a sentence. */
+  | {kind: "gap"; cursor: string | undefined; missing: Missing; cause: string; detail: string}
   /** The only topic of the subscription was removed. Events follow if its name is used again, maybe from offset 0. */
   | {kind: "removed"; topic: string; cause: "deleted" | "expired"}
   /** The connection broke; another follows. */
@@ -611,7 +611,7 @@ export interface GroupOptions {
   lanes?: number;
 }
 
-/** The response of `GET /v1/groups/{group}`. Older brokers lack the optional members. */
+/** The response of `GET /v1/groups/{group}`. */
 export interface GroupInfo {
   group: string;
   patterns: string[];
@@ -626,18 +626,18 @@ export interface GroupInfo {
   dead_letter: string | null;
   /** Events on their way to the dead-letter topic. */
   dead: number;
-  leases: {lease: string; from: string; to: string; expires: string; deliveries: number; events?: number}[];
-  order?: Order | null;
-  lanes?: number | null;
+  leases: {lease: string; from: string; to: string; expires: string; deliveries: number; events: number}[];
+  order: Order | null;
+  lanes: number | null;
   /** Events that are left to do. */
-  unfinished?: number;
+  unfinished: number;
   /** Events that were given back or whose lease expired. */
-  waiting?: number;
+  waiting: number;
   /** Events in lanes behind a waiting or dead one. */
-  blocked?: number;
-  last_commit?: string | null;
+  blocked: number;
+  last_commit: string | null;
   /** Up to 10. */
-  oldest_waiting?: Waiting[];
+  oldest_waiting: Waiting[];
 }
 
 /** A range of events that wait for their redelivery. The optional members describe the first, unless it is gone. */

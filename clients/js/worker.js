@@ -64,8 +64,7 @@ class Transaction {
 }
 
 /** Whether a worker claims again after this error. 429: too many leases or waiting events, which passes. */
-const isTransient = (/** @type {any} */ {safeToRetry, status, code}) =>
-  (safeToRetry || status === 429) && code !== "older-members";
+const isTransient = (/** @type {any} */ {safeToRetry, status}) => safeToRetry || status === 429;
 
 export class Worker {
   #take;
@@ -172,8 +171,6 @@ export class Worker {
     try {
       await renewals.renew({signal: this.#grace.signal});
     } catch (error) {
-      // Brokers of the first release cannot renew.
-      if (/** @type {any} */ (error)?.code === "older-members") return true;
       if (!this.#running.isOver) this.#report(error, claim.events);
       await this.#giveBack(claim, {count: false});
       return false;

@@ -71,17 +71,6 @@ TEST(Claims, ComeWithCommitsAndAStopGivesThePrefetchedOneBack) {
   EXPECT_EQ(requests[3].body, R"({"lease":"L3","count":false})");
 }
 
-TEST(Claims, ArePlainWithOlderBrokers) {
-  const FakeBroker broker([](const FakeRequest& request) {
-    if (request.target.contains("claim_id")) {
-      return refused_with(400, "bad-request", "unknown parameter 'claim_id'");
-    }
-    return FakeAnswer{.body = claim_of_one("L1")};
-  });
-  EXPECT_TRUE(Worker(patient_options(broker), "g", {.limit = 3}).run(do_nothing));
-  EXPECT_EQ(broker.requests().size(), 7U) << "only the first request is refused";
-}
-
 TEST(Claims, AreRetriedWhileTheGroupIsAtItsLimit) {
   std::atomic<int> count = 0;
   const FakeBroker broker([&count](const FakeRequest&) {

@@ -87,19 +87,17 @@ TEST(Doctor, EachTroubleIsOneLineWithItsCure) {
   }
 }
 
-TEST(Doctor, TellsWhenPacksAreUnavailableOrBehind) {
-  const auto judged = [](int level, int unpacked, int waiting) {
+TEST(Doctor, TellsWhenPacksAreBehind) {
+  const auto judged = [](int unpacked, int waiting) {
     const std::string metrics =
         "\nweir_ready 1\nweir_packs 3\nweir_log_unpacked_bytes_max 400\n"
-        "weir_erasure_waiting_seconds_max 60\nweir_cluster_level " +
-        std::to_string(level) + "\nweir_log_unpacked_bytes " + std::to_string(unpacked) +
-        "\nweir_erasure_waiting_seconds " + std::to_string(waiting) + "\n";
+        "weir_erasure_waiting_seconds_max 60\nweir_log_unpacked_bytes " +
+        std::to_string(unpacked) + "\nweir_erasure_waiting_seconds " + std::to_string(waiting) + "\n";
     return findings_table(cares(judge_members({{.node = "n1", .metrics = metrics}})));
   };
-  EXPECT_THAT(judged(5, 300, 60), Not(HasSubstr("care")));
-  EXPECT_THAT(judged(4, 0, 0), HasSubstr("only whole log files are freed"));
-  EXPECT_THAT(judged(5, 301, 0), HasSubstr("of log to pack, and refuses publishes at 400"));
-  EXPECT_THAT(judged(5, 0, 61), HasSubstr("n1 has removed events that were not erased within pack.erase_within"));
+  EXPECT_THAT(judged(300, 60), Not(HasSubstr("care")));
+  EXPECT_THAT(judged(301, 0), HasSubstr("of log to pack, and refuses publishes at 400"));
+  EXPECT_THAT(judged(0, 61), HasSubstr("n1 has removed events that were not erased within pack.erase_within"));
 }
 
 TEST(Doctor, TellsWhenKafkaGroupsInUseFillTheirTable) {

@@ -230,12 +230,5 @@ TEST(Payloads, KeepTheirBytesInALine) {
   EXPECT_THAT(encode_line(events[2]).value(), HasSubstr("application/json")) << "as a broker would type it";
 }
 
-TEST(Bindings, NameTheOptionsOfTheSecondRelease) {
-  const ClientOptions options{.servers = {}, .token = "t", .ca_file = "c", .token_file = "f"};
-  [[maybe_unused]] const auto& [servers, deadline, connect, response, learning, token, ca_file] = options;
-  const auto [delay, reason] = NackOptions{.reason = "r"};
-  EXPECT_EQ(token + ca_file + reason + std::to_string(delay.count()), "tcr0");
-}
-
 }  // namespace
 }  // namespace weir::client

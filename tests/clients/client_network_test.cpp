@@ -325,22 +325,12 @@ TEST(SignIn, HappensOnceForAllThreadsOfAWorker) {
   EXPECT_EQ(calls, 1);
 }
 
-TEST(SignIn, TheCallbackIsAStdFunction) {
-  using Function = std::function<Result<std::string>()>;
+TEST(SignIn, CopiesOfACallbackAreOneFunction) {
   const auto token_of = [](const TokenCallback& callback) { return TokenSource("", "", callback).current().value(); };
-  TokenCallback one = [calls = 0]() mutable { return "weir_" + std::to_string(++calls); };
-  TokenCallback other;
-  one.swap(other);
-  EXPECT_TRUE(one == nullptr);
-  std::swap(one, other);
-  const TokenCallback copy = one;
+  const TokenCallback one = [calls = 0]() mutable { return "weir_" + std::to_string(++calls); };
   EXPECT_EQ(token_of(one), "weir_1");
-  EXPECT_EQ(token_of(copy), "weir_2") << "copies are one function";
-  Function& function = one;
-  function = [] { return "weir_assigned"; };
-  EXPECT_EQ(token_of(one), "weir_assigned");
-  const Function nothing = other;
-  EXPECT_FALSE(TokenCallback(nothing));
+  EXPECT_EQ(token_of(TokenCallback(one)), "weir_2");
+  EXPECT_FALSE(TokenCallback(TokenCallback::Function()));
 }
 
 TEST(SignIn, IsRetriedAfterAnErrorAndAnException) {

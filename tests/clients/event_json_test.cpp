@@ -5,6 +5,7 @@
 #include "clients/cpp/endpoint.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::client {
 namespace {
@@ -122,16 +123,16 @@ TEST(CursorPosition, IsFoundBetweenABaselineAndSuffixes) {
 }
 
 TEST(JsonSlices, ValuesEndWhereTheyEnd) {
-  const auto members = json_members(R"( { "a" : [1,{"b":"]}"}] , "c":"x\"y" ,"d":null } )");
+  const auto members = values::json_members(R"( { "a" : [1,{"b":"]}"}] , "c":"x\"y" ,"d":null } )");
   ASSERT_TRUE(members);
   ASSERT_EQ(members->size(), 3U);
   EXPECT_EQ((*members)[0].second, R"([1,{"b":"]}"}])");
   EXPECT_EQ((*members)[1].second, R"("x\"y")");
   EXPECT_EQ((*members)[2].second, "null");
-  EXPECT_EQ(json_items("[1, {\"a\":2},\"x\"]")->size(), 3U);
-  EXPECT_FALSE(json_members("{\"a\":1"));
-  EXPECT_FALSE(json_members("{\"a\" 1}"));
-  EXPECT_FALSE(json_items("[1"));
+  EXPECT_EQ(values::json_items("[1, {\"a\":2},\"x\"]")->size(), 3U);
+  EXPECT_FALSE(values::json_members("{\"a\":1"));
+  EXPECT_FALSE(values::json_members("{\"a\" 1}"));
+  EXPECT_FALSE(values::json_items("[1"));
 }
 
 TEST(Base64, EveryLength) {

@@ -42,12 +42,7 @@ TEST(EventFilter, OneThatTheBrokerWouldMisreadIsRefusedBeforeAnythingIsSent) {
   EXPECT_EQ(broker.connection_count(), 0U);
 }
 
-TEST(EventFilter, ASingleKeyIsAStringAsOlderBrokersNeedIt) {
-  EXPECT_EQ(filter_members({.keys = {"a"}}).value(), R"(,"key":"a")");
-  EXPECT_EQ(filter_members({}).value(), "");
-}
-
-TEST(CliFilter, SubRepeatsItWhenItResumesAndStopsAtABrokerThatIsTooOld) {
+TEST(CliFilter, SubRepeatsItWhenItResumesAndStopsAtARefusal) {
   std::mutex mutex;
   std::vector<std::string> frames;
   test::FakeBroker broker(last_empty_page, [&](test::FakeSocket& socket) {
@@ -64,7 +59,7 @@ TEST(CliFilter, SubRepeatsItWhenItResumesAndStopsAtABrokerThatIsTooOld) {
       test::run_cli_at(broker.endpoint(), "sub", {"--key", "[a,b]", "--key", "c", "--header", "status:a:\"b\"", "t/*"});
   broker.stop();
   EXPECT_EQ(ran.code, 1);
-  EXPECT_THAT(ran.err, ::testing::HasSubstr("the broker is too old"));
+  EXPECT_THAT(ran.err, ::testing::HasSubstr("unknown member 'header'"));
   ASSERT_THAT(frames, ::testing::SizeIs(::testing::Ge(2U)));
   EXPECT_THAT(frames, ::testing::Each(::testing::HasSubstr(R"("key":["[a,b]","c"],"header":"status:a:\"b\"")")));
 }

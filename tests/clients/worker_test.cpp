@@ -115,24 +115,12 @@ TEST_F(Workers, DoNotPassAGapThatNobodyHearsOf) {
 }
 
 TEST_F(Workers, PassAGapThatTheyHaveReported) {
-  gap = R"("gap":{"from_position":1,"to_position":2},)";
+  gap = R"("gap":{"from_position":1,"to_position":2,"detail":"t was deleted"},)";
   std::string heard;
   Worker told(options(), "g", {.limit = 3, .on_gap = [&heard](const std::string& detail) { heard = detail; }});
   EXPECT_TRUE(told.run(succeed));
-  EXPECT_THAT(heard, HasSubstr("retention or deleted")) << "an older broker names no cause";
+  EXPECT_EQ(heard, "t was deleted");
   EXPECT_THAT(settled(), ElementsAre(HasSubstr("e7.9")));
-}
-
-TEST_F(Workers, FallBackOnAPlainNackWithOlderBrokers) {
-  for (const auto& refusal : {problem_response(400, "bad-request"), problem_response(503, "older-members")}) {
-    const FakeBroker older([&](const FakeRequest& request) {
-      return request.body.contains("count") ? refusal : FakeAnswer{.body = R"({"group":"g"})"};
-    });
-    Client client({.servers = {older.endpoint()}});
-    EXPECT_TRUE(nack_group(client, "g", "L1", {.count = false}));
-    ASSERT_EQ(older.requests().size(), 2U);
-    EXPECT_EQ(older.requests()[1].body, R"({"lease":"L1"})");
-  }
 }
 
 }  // namespace

@@ -75,22 +75,6 @@ test("the lease that a failed commit may have taken is picked up, also to give i
     assert.deepEqual(sent.at(-1).body, {lease: "L2", count: "false"});
   }));
 
-test("an older broker is asked for the new way once a minute", (t) => inVirtualTime(t, async (clock) => {
-  let isUpgraded = false;
-  const older = (respond) => (count, {url}) => {
-    const [unknown] = isUpgraded ? [] : ["next", "claim_id"].filter((name) => url.searchParams.has(name));
-    return unknown ? problem(400, "bad-request", {detail: `unknown parameter '${unknown}'; …`}) : respond(count);
-  };
-  const batch = () => (isUpgraded ? committed(9) : Response.json({results: []}));
-  const {weir, group, verbs} = startGroup({claim: older(claimed), batch: older(batch)});
-  await group.claim(null);
-  const {next} = await (await weir.group("g").claim(null)).commit([], {next: 1});
-  assert.deepEqual([verbs(), next.lease], ["claim claim claim batch claim", "L4"]);
-  isUpgraded = true;
-  await clock.advance(60_000);
-  assert.equal((await next.commit([], {next: 1})).next.lease, "L9");
-}));
-
 test("an error that ends one loop ends the others after their handlers", (t) => inVirtualTime(t, async (clock) => {
   const claim = (count) => (count < 4 ? claimed(count) : clock.advance(100).then(() => problem(403, "forbidden")));
   const {group, of} = startGroup({claim, batch: () => committed()});
@@ -148,16 +132,6 @@ test("a replay goes through the pages up to the end that the first one names", a
 test("a cancellation whose response was lost is still reported", (t) => inVirtualTime(t, async () => {
   const {weir} = startGroup({a: (count) => (count === 1 ? lost() : Response.json({state: "released"}))});
   assert.deepEqual([await weir.cancel("a", "x"), await weir.cancel("a", "x")], [true, false]);
-}));
-
-test("a delayed event that a cluster cannot take yet fails only its own call", (t) => inVirtualTime(t, async () => {
-  const respond = (_, {body}) => {
-    if (body.includes('"delay"')) return problem(503, "older-members", {safe_to_retry: true, retry_after_ms: 1_000});
-    return Response.json({results: [{offset: 0}]});
-  };
-  const {weir} = startGroup({a: respond, batch: respond});
-  const outcomes = await Promise.allSettled([{}, {delay: 5}, {}].map((options) => weir.publish("a", 1, options)));
-  assert.deepEqual(outcomes.map(({reason}) => reason?.code), [undefined, "older-members", undefined]);
 }));
 
 test("invalid options are rejected before anything is sent", async () => {

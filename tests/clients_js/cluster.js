@@ -33,7 +33,8 @@ export function temporaryFolder() {
 }
 
 /** Starts brokers that end with the test `t`. */
-export async function startCluster(t, {nodes = 3, settings = {}, binary = process.env.WEIR_BINARY} = {}) {
+export async function startCluster(t, {nodes = 3, settings = {}} = {}) {
+  const binary = process.env.WEIR_BINARY;
   assert.ok(binary, "set WEIR_BINARY to the weir binary, e.g. WEIR_BINARY=build/release/weir");
   const folder = temporaryFolder();
   const env = {...process.env, XDG_RUNTIME_DIR: folder, TMPDIR: folder, ...settings};

@@ -328,30 +328,3 @@ test("many calls share a few connections", async (t) => {
   assert.equal(server.asked.length, 200);
   assert.ok(server.most <= 33, `${server.most} connections`);
 });
-
-test("a broker that is too old for a request is named", async (t) => {
-  const claimed = {lease: "L1", generation: 1, expires: "2026-12-19T18:41:57.197Z", events: [], cursor: "eaaaaaaaa.1"};
-  const server = await startServer(t, (response, {method, path}, count) => {
-    if (path.endsWith("/claim")) {
-      response.end(JSON.stringify(claimed));
-    } else if (method === "PUT") {
-      const detail = "the body has a member 'offset' that has no place here; known are pattern, patterns and cursor";
-      refuse(response, 400, "bad-request", {detail});
-    } else if (path.endsWith("/nack")) {
-      refuse(response, 503, "older-members", {safe_to_retry: true, retry_after_ms: 5_000});
-    } else if (count === 2) {
-      refuse(response, 404, "not-found", {detail: `there is no route ${path}; events are at /v1/events/{topic}`});
-    } else {
-      refuse(response, 405, "method-not-allowed", {detail: "this route does not know POST; it takes GET, HEAD, PUT"});
-    }
-  });
-  const group = connect({servers: server.address, deadline: 1_000}).group("old");
-  const claim = await group.claim("a");
-  assert.equal(claim.deliveries, 0);
-  const older = {code: "older-members", safeToRetry: true};
-  await assert.rejects(claim.renew(), {...older, message: /finish the upgrade.*no route/});
-  await assert.rejects(claim.renew(), {...older, message: /finish the upgrade.*does not know POST/});
-  await assert.rejects(group.seekTo(3), {...older, message: /finish the upgrade.*'offset'/});
-  await assert.rejects(claim.nack(), older);
-  assert.equal(server.asked.length, 5);
-});

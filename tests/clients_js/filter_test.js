@@ -6,7 +6,6 @@ import {test} from "node:test";
 import {connect} from "../../clients/js/weir.js";
 import {all, startCluster} from "./cluster.js";
 import {eventAt} from "./faulty_server.js";
-import {kReleasedBinary, needsRelease} from "./skips.js";
 import {fakeBroker, problem} from "./virtual_time.js";
 
 const kStatuses = ["paid", "a+b: ü&", 7];
@@ -33,19 +32,6 @@ test("a broker sends what passes", async (t) => {
   for (const [way, read] of readers(cluster)) {
     for (const [filter, expected] of kFilters) {
       assert.deepEqual((await read(filter)).map(({data}) => data), expected, way);
-    }
-  }
-});
-
-test("a released broker applies a filter or refuses it", needsRelease(), async (t) => {
-  const cluster = await startCluster(t, {nodes: 1, binary: kReleasedBinary});
-  const isOlder = await cluster.level() < 8;
-  await cluster.connect().publishAll("a", kEvents);
-  // Those below level 6 refuse any page of this client.
-  for (const [way, read] of readers(cluster).slice(await cluster.level() < 6 ? 1 : 0)) {
-    for (const [number, [filter, expected]] of kFilters.entries()) {
-      const outcome = await read(filter).then((events) => events.map(({data}) => data), ({code}) => code);
-      assert.deepEqual(outcome, isOlder && number > 0 ? "older-members" : expected, `${way} ${number}`);
     }
   }
 });

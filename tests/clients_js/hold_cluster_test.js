@@ -37,14 +37,3 @@ test("a hold outlasts its broker and a delete, yields to another holder, and end
   assert.deepEqual([(await history(0)).at(-1), (await history(2)).at(-1), losses], ["-", "mine", ["conflict"]]);
   await other.close();
 });
-
-test("a cluster that stays at level 7 gets heartbeats", async (t) => {
-  const cluster = await startCluster(t, {nodes: 1, settings: {WEIR_CLUSTER_HOLD_LEVEL: "7"}});
-  assert.equal(await cluster.level(), 7);
-  const weir = cluster.connect();
-  const hold = await weir.hold("online", "here", {key: "ann", ttl: 5_000});
-  await waitUntil(async () => (await all(weir, "online")).filter(({tombstone}) => !tombstone).length > 1, "a heartbeat");
-  await hold.release();
-  assert.equal(await weir.getKey("online", "ann"), null);
-  await weir.close();
-});

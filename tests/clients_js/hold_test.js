@@ -154,26 +154,19 @@ test("a page that the user leaves closes its socket, and holds again when it run
       await weir.close();
     }));
 
-const kObstacles = {
-  "an older broker": {problem: refusal(400, "bad-request", {detail: "'hold' is not a member of an event"})},
-  "a cluster below level 8": {problem: refusal(503, "older-members", {safe_to_retry: true})},
-  "a proxy without WebSockets": {isBlocked: true},
-};
-for (const [name, obstacle] of Object.entries(kObstacles)) {
-  test(`heartbeats stand in as long as there is ${name}`, (t) => inVirtualTime(t, async (clock) => {
-    let now = obstacle;
-    const {weir, posted} = page({respond: () => now.problem, opens: () => !now.isBlocked});
-    await weir.hold("online", 1, kOptions);
-    await clock.advance(10_000);
-    assert.deepEqual(posted(), Array(4).fill({key: "ann/1", ttl: "9000ms", data: 1}));
-    now = {};
-    await clock.advance(65_000);
-    const count = posted().length;
-    await clock.advance(30_000);
-    assert.equal(posted().length, count);
-    await weir.close();
-  }));
-}
+test("heartbeats stand in as long as there is a proxy without WebSockets", (t) => inVirtualTime(t, async (clock) => {
+  let isBlocked = true;
+  const {weir, posted} = page({opens: () => !isBlocked});
+  await weir.hold("online", 1, kOptions);
+  await clock.advance(10_000);
+  assert.deepEqual(posted(), Array(4).fill({key: "ann/1", ttl: "9000ms", data: 1}));
+  isBlocked = false;
+  await clock.advance(65_000);
+  const count = posted().length;
+  await clock.advance(30_000);
+  assert.equal(posted().length, count);
+  await weir.close();
+}));
 
 test("wrong arguments are refused before anything is sent", async () => {
   const {weir, sockets} = page();

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import {test} from "node:test";
 
 import {all, startCluster, waitUntil} from "./cluster.js";
-import {kReleasedBinary, needsRelease} from "./skips.js";
 
 const kWideNames = ["users/ann@example.com", "orders/日本語", "a|b=c,d:e"];
 const kOddKey = "a b+c&d=%2F/é#";
@@ -144,21 +143,3 @@ async function checkWideNames(t, options) {
 
 test("wide names pass through every call, by node:http", (t) => checkWideNames(t, {}));
 test("wide names pass through every call, by fetch()", (t) => checkWideNames(t, {fetch}));
-
-test("a released broker", needsRelease(), async (t) => {
-  const cluster = await startCluster(t, {nodes: 1, binary: kReleasedBinary});
-  const weir = cluster.connect();
-  if (await cluster.level() >= 5) {
-    await weir.publishAll("a", keyed(["kept", 1], ["gone", 2]));
-    await weir.deleteKey("a", "gone");
-    const table = weir.table("a");
-    await table.ready();
-    table.close();
-    assert.deepEqual([(await weir.getKey("a", "kept")).data, await weir.getKey("a", "gone"), table.size], [1, null, 1]);
-    return;
-  }
-  const [stored, deleted] = await Promise.allSettled([weir.publish("a", 1, {key: "k"}), weir.deleteKey("a", "k")]);
-  assert.deepEqual([stored.value.offset, deleted.reason.code], [0, "older-members"]);
-  await assert.rejects(weir.getKey("a", "k"), {code: "older-members"});
-  await assert.rejects(weir.table("a").ready(), {code: "bad-request"});
-});

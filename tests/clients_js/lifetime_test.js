@@ -7,7 +7,6 @@ import {connect} from "../../clients/js/weir.js";
 import {all, kBoundMs, startCluster, waitUntil} from "./cluster.js";
 import {eventAt, refuse, startServer, stream} from "./faulty_server.js";
 import {startLink} from "./link.js";
-import {kReleasedBinary, needsRelease} from "./skips.js";
 
 const kHour = 3_600_000;
 const dataOf = (events) => [...events].map(({data}) => data);
@@ -242,22 +241,4 @@ test("a publisher", async (t) => {
     const calls = ["t/a/1", "t/a/2", "t/b/1"].map((topic) => weir.publish(topic, 0));
     assert.deepEqual(await outcomes(calls), [1, "quota-exceeded", 0]);
   });
-});
-
-test("a subscription does without until=last only on the connection that refuses it", async (t) => {
-  const server = await startServer(t, (response, _, count) => {
-    if (count === 1) return refuse(response, 400, "bad-request", {detail: "until must be the last offset"});
-    stream(response)({...eventAt(count), last: count === 3});
-    response.end();
-  });
-  assert.deepEqual(dataOf(await toEnd(connect({servers: server.address}), "a")), [2, 3]);
-  assert.deepEqual(server.asked.map(({query}) => query.get("until")), ["last", null, "last"]);
-});
-
-test("a released broker serves subscriptions, and stores no mark that it does not know", needsRelease(), async (t) => {
-  const cluster = await startCluster(t, {nodes: 1, binary: kReleasedBinary});
-  const [weir, level] = [cluster.connect(), await cluster.level()];
-  await t.test("subscriptions", async (t) => assert.deepEqual(await follow(t, weir, "level"), [0]));
-  const calls = [weir.publish("a", 1, {last: true}), weir.publish("b", 1, {key: "k", ttl: kHour})];
-  assert.deepEqual(await outcomes(calls), Array(2).fill(level < 6 ? "older-members" : 0));
 });

@@ -1,11 +1,10 @@
 // Real brokers store a client's publishes in the order of the calls, each once, whatever happens meanwhile.
-// $WEIR_KILLS: how many leaders are killed. $WEIR_RELEASED_BINARY: a broker of an earlier release (tests/README.md).
+// $WEIR_KILLS: how many leaders are killed.
 
 import assert from "node:assert/strict";
 import {test} from "node:test";
 
 import {all, startCluster, waitUntil} from "./cluster.js";
-import {kReleasedBinary, needsRelease} from "./skips.js";
 
 const kInFlight = 10_000;
 const kKills = Number(process.env.WEIR_KILLS ?? 2);
@@ -141,14 +140,4 @@ test("an overloaded broker with low limits keeps the order", async (t) => {
 
 test("an event is the same alone and with others", async (t) => {
   await checkSharing((await startCluster(t, {nodes: 1})).connect());
-});
-
-test("a released broker", needsRelease(), async (t) => {
-  const weir = (await startCluster(t, {nodes: 1, binary: kReleasedBinary})).connect();
-  await t.test("stores an event alike alone and with others", () => checkSharing(weir));
-  await t.test("keeps the order of 10,000 publishes", async () => {
-    const load = await Load.start(weir);
-    load.fill();
-    await load.check();
-  });
 });

@@ -9,7 +9,7 @@ import {createInterface} from "node:readline";
 import {test} from "node:test";
 
 import {all, kBoundMs, startCluster, temporaryFolder, waitUntil} from "./cluster.js";
-import {kReleasedBinary, needsRelease, unless} from "./skips.js";
+import {unless} from "./skips.js";
 
 const kWideName = "ann@example.com/日本語/a|b=c,d:e";
 
@@ -126,10 +126,10 @@ test("a page of another origin loses and repeats nothing", async (t) => {
   assert.deepEqual(await waitUntil(() => heard(stored.length), "the last events"), stored);
 });
 
-async function checkSubscriptions(t, binary) {
+test("a page's subscriptions", async (t) => {
   const origin = await serve(t, kEmptyPage);
-  const cluster = await startCluster(t, {nodes: 1, binary, settings: {WEIR_HTTP_ORIGINS: origin}});
-  const level = await cluster.level();
+  const cluster = await startCluster(t, {nodes: 1, settings: {WEIR_HTTP_ORIGINS: origin}});
+  await cluster.level();
   const createToken = async (weir, name, allow) =>
     (await weir.request("PUT", `/v1/tokens/${name}`, {body: {allow}})).body.token;
   const root = await createToken(cluster.connect(), "root", ["admin"]);
@@ -236,9 +236,8 @@ async function checkSubscriptions(t, binary) {
     return [[...table].map(({topic, key, data}) => [topic, key, data]), sockets[0]?.events ?? 0];
   }, topic);
   const rowsOf = (topic) => [[topic, "old", 2], [topic, "new", 3]];
-  const needsState = unless(level >= 5, "that release has no state");
 
-  await t.test("fill a table of a wide name", needsState, async () => {
+  await t.test("fill a table of a wide name", async () => {
     assert.deepEqual(await tableOf(`socket/${kWideName}`), [rowsOf(`socket/${kWideName}`), 4]);
   });
 
@@ -251,11 +250,7 @@ async function checkSubscriptions(t, binary) {
     assert.deepEqual(outcome, [[0, 1, 2, 3], 0]);
   });
 
-  await t.test("fill a table of a wide name over HTTP, too", needsState, async () => {
+  await t.test("fill a table of a wide name over HTTP, too", async () => {
     assert.deepEqual(await tableOf(`http/${kWideName}`), [rowsOf(`http/${kWideName}`), 0]);
   });
-}
-
-test("a page's subscriptions", (t) => checkSubscriptions(t, process.env.WEIR_BINARY));
-
-test("a page's subscriptions to a released broker", needsRelease(), (t) => checkSubscriptions(t, kReleasedBinary));
+});

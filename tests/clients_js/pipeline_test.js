@@ -5,7 +5,6 @@ import {connect as dial, createServer} from "node:net";
 import {test} from "node:test";
 
 import {all, startCluster, waitUntil} from "./cluster.js";
-import {kReleasedBinary, needsRelease} from "./skips.js";
 
 const kHourMs = 3_600_000;
 const kKeys = 20;
@@ -195,35 +194,5 @@ test("delayed events", async (t) => {
     }, {signal: control.signal, onError: assert.fail});
     const [first, second] = events.map(({time}) => Date.parse(time));
     assert.deepEqual([dataOf(events), first >= Date.parse(deliverAt), second >= first + 50], [[1, 2], true, true]);
-  });
-});
-
-test("a released broker", needsRelease(), async (t) => {
-  const cluster = await startCluster(t, {nodes: 1, binary: kReleasedBinary});
-  const weir = cluster.connect();
-
-  await t.test("serves a concurrent worker", () => copy(weir, "old", 100));
-
-  await t.test("gives the next claim after a commit", async () => {
-    const first = await cluster.connect().group("next").claim("old", {max: 1});
-    assert.deepEqual(dataOf((await first.commit([], {next: 2})).next.events), [1, 2]);
-  });
-
-  if (await cluster.level() >= 5) {
-    await t.test("serves an ordered group", () => copy(weir, "ordered", 100, {order: "key"}));
-    await t.test("cancels a delayed event", async () => {
-      assert.equal((await weir.publish("later", 1, {id: "a", delay: kHourMs})).state, "scheduled");
-      assert.equal(await weir.cancel("later", "a"), true);
-    });
-    return;
-  }
-
-  await t.test("is named as too old for the rest", async () => {
-    const group = weir.group("old");
-    const calls = [group.create("old", {order: "key"}), group.claim("old", {order: "key"}), group.setOrder("key"),
-      group.run("old", assert.fail, {order: "key"}), group.replay(), weir.publish("old", 1, {delay: 1}),
-      weir.batch({publish: [{topic: "old", data: 1, deliverAt: new Date()}]}), weir.cancel("old", "x")];
-    const outcomes = await Promise.allSettled([...calls, weir.publish("old", 2)]);
-    assert.deepEqual(outcomes.map(({reason}) => reason?.code), [...calls.map(() => "older-members"), undefined]);
   });
 });

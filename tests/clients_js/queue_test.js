@@ -12,7 +12,6 @@ import {fakeBroker, hang, inVirtualTime, problem} from "./virtual_time.js";
 const numbersTo = (count) => Array.from({length: count}, (_, n) => n);
 const codesOf = (calls) => Promise.all(calls.map((call) => call.then(() => "stored", ({code}) => code)));
 const busy = (about) => problem(503, "no-leader", {safe_to_retry: true, ...about});
-const unknownParameter = () => problem(400, "bad-request", {detail: "unknown parameter 'atomic'; this route knows…"});
 const isAtomic = ({url}) => !url.searchParams.has("atomic");
 
 function eventsOf({url, body}) {
@@ -28,8 +27,6 @@ function store(request, log = []) {
     {topic, id, offset: log.push(data) - 1, cursor: `e.${log.length}`}));
   return Response.json({results, cursor: `e.${log.length}`});
 }
-
-const olderStore = (request, log) => (isAtomic(request) ? store(request, log) : unknownParameter());
 
 /** `carried()` returns the data of each request so far. */
 function client(respond, options) {
@@ -67,25 +64,14 @@ test("one request is in flight, and no call overtakes one that is retried", (t) 
 }));
 
 test("a refused event fails only its call, with an error of its own", async () => {
-  for (const broker of [store, olderStore]) {
-    const {weir, log} = client(broker);
-    const data = numbersTo(40).map((n) => (n % 13 === 0 ? "bad" : n));
-    const outcomes = await Promise.allSettled(data.map((one, n) => weir.publish(`t${n}`, one, {id: n})));
-    assert.deepEqual(log, data.filter((one) => one !== "bad"));
-    const errors = outcomes.filter(({reason}) => reason).map(({reason}) => reason);
-    assert.deepEqual(errors.map(({code, status, ids, message}) => [code, status, ids, /^POST [\w/]+/.exec(message)[0]]),
-        [0, 13, 26, 39].map((n) => ["id-reuse", 422, [String(n)], `POST /v1/events/t${n}`]));
-  }
+  const {weir, log} = client(store);
+  const data = numbersTo(40).map((n) => (n % 13 === 0 ? "bad" : n));
+  const outcomes = await Promise.allSettled(data.map((one, n) => weir.publish(`t${n}`, one, {id: n})));
+  assert.deepEqual(log, data.filter((one) => one !== "bad"));
+  const errors = outcomes.filter(({reason}) => reason).map(({reason}) => reason);
+  assert.deepEqual(errors.map(({code, status, ids, message}) => [code, status, ids, /^POST [\w/]+/.exec(message)[0]]),
+      [0, 13, 26, 39].map((n) => ["id-reuse", 422, [String(n)], `POST /v1/events/t${n}`]));
 });
-
-test("an older broker is asked for atomic=false once a minute", (t) => inVirtualTime(t, async (clock) => {
-  const {weir, asked} = client(olderStore);
-  for (const pause of [0, 1_000, 60_000]) {
-    await clock.advance(pause);
-    await Promise.all([weir.publish("a", 1), weir.publish("a", 2)]);
-  }
-  assert.deepEqual(asked.map(isAtomic), [false, true, true, false, true]);
-}));
 
 test("requests are bounded, and halved for a proxy that takes less", async () => {
   const tooLarge = () => new Response("<h1>too large</h1>", {status: 413});
@@ -134,8 +120,8 @@ test("a request that nobody waits for ends, and leaves no listener", (t) => inVi
   assert.deepEqual([first, second].flatMap(({signal}) => getEventListeners(signal, "abort")), []);
 }));
 
-test("a lost response is not forgotten when the next member is older", (t) => inVirtualTime(t, async () => {
-  const responses = [() => Promise.reject(new Error("reset")), unknownParameter];
+test("a lost response is not forgotten when a refusal splits the request", (t) => inVirtualTime(t, async () => {
+  const responses = [() => Promise.reject(new Error("reset")), () => problem(400, "bad-request")];
   const {weir} = client(() => (responses.shift() ?? busy)(), {deadline: 1_000});
   const [made, own] = await Promise.allSettled([weir.publish("a", 0), weir.publish("a", 1, {id: "x"})]);
   assert.deepEqual([made, own].map(({reason}) => [reason.code, reason.safeToRetry]),

@@ -5,10 +5,7 @@ import assert from "node:assert/strict";
 import {spawnSync} from "node:child_process";
 import {appendFileSync} from "node:fs";
 
-/** The binary of an earlier release, if one is given. */
-export const kReleasedBinary = process.env.WEIR_RELEASED_BINARY;
-
-/** For what a machine may lack by nature: root, a feature of the kernel, an earlier release. */
+/** For what a machine may lack by nature: root, a feature of the kernel. */
 export function unless(holds, why) {
   if (holds) return {};
   if (process.env.WEIR_SKIPS) appendFileSync(process.env.WEIR_SKIPS, `${why}\n`);
@@ -22,5 +19,3 @@ export function needs(command) {
   assert.ok(isThere || !isCi, `${command} is not installed; that is an error because CI is set (see .ci/packages.txt)`);
   return unless(isThere, `${command} is not installed`);
 }
-
-export const needsRelease = () => unless(kReleasedBinary, "WEIR_RELEASED_BINARY is not set (make upgrade)");

@@ -96,27 +96,6 @@ test("a stream resumes behind a gap, with a cursor that the broker gave", async 
   }
 });
 
-test("a broker whose streams name no cursor behind a gap is asked for a page", async (t) => {
-  const server = await startServer(t, (response, {query}) => {
-    if (query.has("follow")) stream(response)({control: "gap", missing: {from_position: 1, to_position: 4}});
-    else refuse(response, 410, "gap", {cursor: "opaque"});
-  });
-  await assert.rejects(read(connect({servers: server.address}), 1, {onNotice: undefined}),
-      ({code, problem}) => code === "gap" && problem.cursor === "opaque");
-});
-
-test("the end of a topic that may not exist is found on older brokers, too", async (t) => {
-  const server = await startServer(t, (response, {query, headers}) => {
-    if (query.has("missing")) return refuse(response, 400, "bad-request");
-    if (query.has("wait")) return response.writeHead(204, {"Weir-Cursor": "eaaaaaaaa.7"}).end();
-    stream(response);
-    response.end(headers.accept === "text/event-stream" ? "retry: 1000\n\nevent: finished\ndata: {}\n\n" : "");
-  });
-  assert.deepEqual(await read(connect({servers: server.address}), 1, {until: "latest"}), []);
-  assert.equal(server.asked[2].query.get("until"), "eaaaaaaaa.7");
-  for (const {query} of server.asked) assert.deepEqual(query.getAll("topic"), ["a"]);
-});
-
 test("`until` as a duration names the same time after a cut", (t) => inVirtualTime(t, async (clock) => {
   const {fetch, asked} = fakeBroker((request, count) => openStream(request, () => (
     count > 1 ? {control: "finished"} : clock.advance(5_000).then(() => Promise.reject(new Error("cut"))))));

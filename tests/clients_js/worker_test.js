@@ -51,14 +51,6 @@ test("a worker stops even if no broker responds", (t) => inVirtualTime(t, async 
   assert.ok(performance.now() < 5_000);
 }));
 
-test("a cluster that cannot release without counting gets a plain nack at once", async () => {
-  for (const refusal of [problem(400, "bad-request"), problem(503, "older-members", {safe_to_retry: true})]) {
-    const {group, changes} = startGroup({nack: ({body}) => (body.includes("count") ? refusal : Response.json({}))});
-    await (await group.claim("a")).nack({count: false});
-    assert.deepEqual(changes(), [kReleased, ["nack", {lease: "L1"}]]);
-  }
-});
-
 test("an onError that throws or rejects neither ends the worker nor keeps the lease", async (t) => {
   const printed = t.mock.method(console, "error", () => {});
   for (const onError of [(error) => assert.fail(error), async (error) => assert.fail(error)]) {

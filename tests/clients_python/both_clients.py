@@ -27,11 +27,9 @@ def query_of(call):
 class WithBroker:
     """A mixin. Each test has a `name` for its topic and group. `client` talks through `proxy`, `direct` does not."""
 
-    binary = None
-
     @classmethod
     def setUpClass(cls):
-        cls.broker = cls.enterClassContext(Cluster(1, weir=cls.binary)).brokers[0]
+        cls.broker = cls.enterClassContext(Cluster(1)).brokers[0]
 
     def setUp(self):
         self.name = self._testMethodName[5:60]

@@ -2,15 +2,14 @@
 """The Python client schedules events wherever it publishes, and cancels them."""
 
 import asyncio
-import json
 import unittest
 from datetime import UTC, datetime, timedelta, timezone
 
 import started  # noqa: F401  (it adds the folders of the next two)
 import weir
 from both_clients import Asyncio, Blocking
-from faulty_server import FaultyServer, one_after_the_other
-from publishers import BOUND_S, Gate, WithAsyncio, WithProducer, data_in, outcomes, store
+from faulty_server import one_after_the_other
+from publishers import BOUND_S, Gate, WithAsyncio, WithProducer, outcomes
 
 HOUR = timedelta(hours=1)
 
@@ -108,20 +107,6 @@ class Delayed:
             publisher.wait_until_queued()
         self.assertEqual(outcomes(futures), [0, None, "bad-request", "bad-request", 1])
         self.assertEqual((futures[1].result().scheduled, len(self.proxy.asked())), (True, 2))
-
-    def test_below_the_level_a_delayed_event_does_not_hold_up_the_queue(self):
-        def refuse_delays(call):
-            is_delayed = any("delay" in event for event in json.loads(call.body)["publish"])
-            return call.problem(503, "older-members", True, retry_after_ms=5000) if is_delayed else call.stored()
-
-        server = self.enterContext(FaultyServer(one_after_the_other(gate := Gate(store), refuse_delays)))
-        publisher = self.enterContext(self.publisher(server.address, timeout=BOUND_S))
-        futures = [publisher.publish("a", 0)]
-        with gate:
-            futures += [publisher.publish("a", 1), publisher.publish("a", 2, delay=1), publisher.publish("a", 3)]
-            publisher.wait_until_queued()
-        self.assertEqual(outcomes(futures), [0, 0, "older-members", 0])
-        self.assertEqual(data_in(server), [[0], [1, 2, 3], [1], [2, 3], [2], [3]])
 
 
 class Threads(Delayed, Blocking, unittest.TestCase):

@@ -11,7 +11,7 @@ import weir
 from cluster import Cluster, wait_until
 from faulty_server import one_after_the_other
 from publishers import BOUND_S, Gate, outcomes
-from table_rows import row, streaming, values_of
+from table_rows import values_of
 
 
 class Endings:
@@ -100,17 +100,6 @@ class Endings:
         for topics in ([one, other], [f"{self.name}/*"]):
             events = self.client.subscribe(*topics, from_="earliest")
             self.assertEqual([self.first(events).data, self.first(events).data], [1, 2])
-
-    def test_each_connection_asks_for_the_end_and_does_without(self):
-        def refuse(call):
-            call.problem(400, "bad-request", False, detail="until must be the last offset, cursor or time to read")
-
-        goaway = {"control": "goaway", "to": None, "cursor": "eaaaaaaaa.1"}
-        older, upgraded = streaming(row(1, "a"), goaway), streaming(row(2, "b"), {"control": "finished"})
-        self.proxy.behaviour = one_after_the_other(refuse, older, upgraded)
-        self.assertEqual(len(self.rest(self.connect(self.proxy.address, timeout=BOUND_S).subscribe("a"))), 2)
-        asked = [both_clients.query_of(call).get("until") for call in self.proxy.asked()]
-        self.assertEqual(asked, ["last", None, "last"])
 
     def test_an_expired_name_is_read_again_from_offset_0(self):
         cursor = self.publish("old").cursor

@@ -242,36 +242,6 @@ class Failures(unittest.TestCase):
         self.assertEqual(renewed, [10, 20])
 
 
-class OlderBroker(unittest.TestCase):
-    def test_it_is_named(self):
-        def answer(call):
-            if "/claim" in call.path:
-                place = {"group": "old", "lease": "L1", "generation": 1, "cursor": "eaaaaaaaa.1"}
-                call.answer(200, {**place, "expires": "2026-12-19T18:41:57.197Z", "events": []})
-            elif call.command == "PUT":
-                detail = "the body has a member 'max_deliveries' that has no place here; known are pattern and cursor"
-                call.problem(400, "bad-request", False, detail=detail)
-            elif "/nack" in call.path:
-                call.problem(503, "older-members", True, retry_after_ms=5000)
-            else:
-                detail = "this route does not know POST; it takes GET, HEAD, PUT, DELETE"
-                call.problem(405, "method-not-allowed", False, detail=detail)
-
-        server = self.enterContext(FaultyServer(answer))
-        client = self.enterContext(weir.Client(server.address, timeout=1))
-        claim = next(client.group("old").claims("a"))
-        self.assertEqual(claim.deliveries, 0)
-        with self.assertRaisesRegex(weir.WeirError, "^older-members: .*finish the upgrade.*does not know POST"):
-            claim.renew()
-        with self.assertRaisesRegex(weir.WeirError, "^older-members: .*finish the upgrade.*max_deliveries"):
-            client.group("old").set_dead_letters(3, "dead")
-        with self.assertRaisesRegex(weir.WeirError, "^older-members: "):
-            claim.nack()
-        with self.assertRaises(ZeroDivisionError) as caught, claim.batch():
-            1 // 0
-        self.assertRegex(caught.exception.__notes__[0], "come again when their lease expires.*older-members")
-
-
 class Worker(threading.Thread):
     def __init__(self, client):
         super().__init__(daemon=True)

@@ -269,29 +269,6 @@ class Run:
         self.assertEqual(errors, [("quota", None)])
         self.assert_left(0)
 
-    def test_an_older_broker_is_remembered_for_a_while(self):
-        def as_older(call):
-            if unknown := [name for name in query_of(call) if name in ("next", "next_lease", "claim_id")]:
-                detail = f"unknown parameter '{unknown[0]}'; this route knows timeout"
-                return call.problem(400, "bad-request", False, detail=detail)
-            return self.forward(call)
-
-        def handle(claim, batch):
-            self.copy(claim, batch)
-            if claim.events[0].data in (1, 3):
-                clock.monotonic = lambda: time.monotonic() + 100 * claim.events[0].data
-            if claim.events[0].data == 3:
-                self.proxy.behaviour = self.forward
-
-        self.fill(5)
-        self.proxy.behaviour = as_older
-        clock = SimpleNamespace(monotonic=time.monotonic)
-        with mock.patch("weir.claim_requests.time", clock):
-            self.work(handle, max=1)
-        self.assertEqual(self.stored(f"{self.name}/out"), list(range(5)))
-        asked = " ".join(verb_of(call) + "+" * ("claim_id" in query_of(call)) for call in self.proxy.asked())
-        self.assertEqual(asked, "claim+ claim batch claim batch+ batch claim batch claim batch+ batch+ claim+")
-
     def test_bad_arguments_send_nothing(self):
         for kind, options in [
             (ValueError, {"concurrency": 0}),

@@ -146,15 +146,6 @@ class Threads(WithProxy):
         self.assertEqual(seen, [])
         self.assert_given_back()
 
-    def test_a_cluster_below_the_level_gets_a_plain_nack_at_once(self):
-        def refuse(call):
-            return call.problem(503, "older-members", True) if b'"count"' in call.body else self.forward(call)
-
-        self.proxy.behaviour = refuse
-        next(self.claims(self.client())).nack(count=False)
-        self.assertEqual([nack.get("count") for nack in self.nacks()], ["false", None])
-        self.assert_given_back()
-
     def test_a_removed_group_stays_removed(self):
         group = self.client().group(self.name)
         with self.assertRaisesRegex(weir.WeirError, "^not-found"):

@@ -62,8 +62,6 @@ foreach(test ${tests})
   # It runs every benchmark, each with a bound of its own.
   if(name STREQUAL "figures_test")
     math(EXPR timeout "4 * ${timeout}")
-  elseif(name STREQUAL "released_programs_test") # four clients for each release, and a compiler
-    math(EXPR timeout "2 * ${timeout}")
   endif()
   set_tests_properties(
     cluster_${name}

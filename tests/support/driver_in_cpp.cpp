@@ -254,9 +254,7 @@ class Commands {
   json::object page(const json::object& command) {
     const auto found = client::read(client_.value(), text_of(command, "topic"));
     if (!found) { return failed(found.error()); }
-    // Programs that were written before it had `next_offset` bind four members.
-    [[maybe_unused]] const auto& [events, next, is_last, is_closed] = *found;
-    json::object result{{"count", events.size()}};
+    json::object result{{"count", found->events.size()}};
     if (found->next_offset) { result["next_offset"] = *found->next_offset; }
     return result;
   }

@@ -111,8 +111,7 @@ class RelayedRequest(http.server.BaseHTTPRequestHandler):
         def forward():
             client = BrokerClient(self.server.broker.http_port)
             try:
-                path = "/healthz" if self.path == "/v1/cluster" else self.path
-                return client.request(self.command, path, body, dict(self.headers))
+                return client.request(self.command, self.path, body, dict(self.headers))
             finally:
                 client.close()
 
@@ -121,10 +120,13 @@ class RelayedRequest(http.server.BaseHTTPRequestHandler):
         if response is None:
             self.close_connection = True
             return
+        content = response.body
+        if self.path == "/v1/cluster" and response.status == 200:
+            content = json.dumps(response.json() | {"members": []}).encode()
         self.send_response_only(response.status)
-        for name, value in {**response.headers, "content-length": len(response.body)}.items():
+        for name, value in {**response.headers, "content-length": len(content)}.items():
             self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(response.body)
+        self.wfile.write(content)
 
     do_GET = do_PUT = do_PATCH = do_DELETE = do_POST = relay

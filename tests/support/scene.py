@@ -38,17 +38,16 @@ def has(result, wanted, name=""):
 
 
 class Proxy(FaultyServer):
-    """Passes requests on to the broker: the first ones with `faults`, the others with the fault `always`. Like an older
-    broker, it echoes no request id, and with `uncounted`, it refuses count=false with that error. It refuses the
-    parameter `unknown` as a broker does, but in other words. It serves nothing outside of `path`, about which the
+    """Passes requests on to the broker: the first ones with `faults`, the others with the fault `always`. It echoes
+    no request id. It serves nothing outside of `path`, about which the
     broker's list of members says nothing."""
 
-    def __init__(self, broker, faults, always, uncounted, unknown, path):
+    def __init__(self, broker, faults, always, path):
         super().__init__(self.serve)
         self.status = broker.status()
         self.status["members"][0]["http"] = self.address
-        self.port, self.faults, self.always, self.uncounted = broker.http_port, list(faults), always, uncounted
-        self.unknown, self.path, self.admin = unknown, path, broker.client.token
+        self.port, self.faults, self.always = broker.http_port, list(faults), always
+        self.path, self.admin = path, broker.client.token
         self.token = ""  # of the last request
         self.connections = []  # of each request
         self.written = 0  # the latest position that a write has got
@@ -63,11 +62,6 @@ class Proxy(FaultyServer):
         is_inside, call.path = call.path.startswith(f"{self.path}/v1/"), call.path.removeprefix(self.path)
         if not is_inside:
             call.answer(404)
-        elif self.uncounted and re.search(rb'count[=": ]+false', call.path.encode() + call.body):
-            is_level = self.uncounted == "older-members"
-            call.problem(503 if is_level else 400, self.uncounted, is_level)
-        elif self.unknown and re.search(f"[?&]{self.unknown}=", call.path):
-            call.problem(400, "bad-request", False, reason="unknown-parameter", name=self.unknown)
         elif fault == "lag" and call.command == "GET" and self.awaited_by(call) < self.written:
             call.problem(404, "not-found", False)
         elif fault in ("overloaded", "no-leader"):
@@ -136,6 +130,7 @@ class Scene:
 
     def run(self, step):
         names = {"name": self.name, "file": self.file, "nobody": f"{LOOPBACK}:{self.test.unused_port}"}
+        names["broker"] = self.broker.http_address
         step = json.loads(string.Template(json.dumps(step)).substitute(names))
         verb, wanted = step.pop("do"), step.pop("gives", {})
         if verb == "until":
@@ -161,9 +156,9 @@ class Scene:
         options = {"timeout_ms": int(timeout_ms * TIME_FACTOR), **(token or {"token": self.broker.client.token})}
         return self.command("connect", server=server or self.broker.http_address, **options)
 
-    def proxy(self, faults=(), always=None, uncounted=None, unknown=None, path="", **options):
+    def proxy(self, faults=(), always=None, path="", **options):
         """Replaces the client by one that talks to a Proxy."""
-        self.server = self.test.enterContext(self.proxy_class(self.broker, faults, always, uncounted, unknown, path))
+        self.server = self.test.enterContext(self.proxy_class(self.broker, faults, always, path))
         return self.connect(self.server.url + path if path else self.server.address, **options)
 
     def requests(self):
@@ -184,14 +179,14 @@ class Scene:
     def fewer_requests(self, than):
         self.test.assertLess(len(self.server.connections), than)
 
-    def cut_everywhere(self, command, each_gives, end, ways=WAYS, older=False):
+    def cut_everywhere(self, command, each_gives, end, ways=WAYS, closes=False):
         """Carries out the command once for each place and way in which its stream can be cut. `end` is in the message
         that ends the read."""
-        with Cutter(self.broker.http_port, older) as cutter:
+        with Cutter(self.broker.http_port, closes) as cutter:
             self.connect(cutter.address)
             for place, way in itertools.product(PLACES, ways):
                 cutter.plan(cut := Cut(place, way, end.encode()))
-                with self.test.subTest(place=place, way=way, older=older):
+                with self.test.subTest(place=place, way=way):
                     self.run({**command, "gives": each_gives})
                     self.test.assertTrue(cut in cutter.done, "the stream was not cut")
 

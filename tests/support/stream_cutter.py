@@ -72,7 +72,7 @@ class Relay(socketserver.BaseRequestHandler):
     def pass_requests(self, far):
         with contextlib.suppress(OSError):
             while data := self.request.recv(65536):
-                far.sendall(re.sub(rb"(?i)\r\nprefer: [^\r]*", b"", data) if self.server.is_older else data)
+                far.sendall(data)
         with contextlib.suppress(OSError):
             far.shutdown(socket.SHUT_RDWR)
 
@@ -86,7 +86,7 @@ class Relay(socketserver.BaseRequestHandler):
         if head.startswith(b"HTTP/1.1 101"):
             self.pass_stream(head, frames_of(broker), bytes, NORMAL_CLOSURE)
         elif b"Transfer-Encoding: chunked" in head:
-            if self.server.is_older and b"Connection: close" not in head:
+            if self.server.closes and b"Connection: close" not in head:
                 head = head[:-2] + b"Connection: close\r\n\r\n"
             self.pass_stream(head, lines_of(broker), chunk, LAST_CHUNK)
         else:
@@ -99,7 +99,7 @@ class Relay(socketserver.BaseRequestHandler):
         return False
 
     def pass_stream(self, head, messages, framed, ending):
-        cut = self.server.take_cut(b"text/event-stream" in head)
+        cut, self.server.planned = self.server.planned, None
         if cut and (share := cut.share(head, is_head=True)) is not None:
             return self.cut(cut, head[:share], ending if share == len(head) else b"")
         self.request.sendall(head)
@@ -122,15 +122,14 @@ class Relay(socketserver.BaseRequestHandler):
 
 
 class Cutter(socketserver.ThreadingTCPServer):
-    """`plan(cut)` cuts the next stream, and `done` has the cuts that took place. With `is_older`, the broker looks like
-    one that ignores `Prefer` and sends its chunks with `Connection: close`. The server-sent events by which a
-    client then asks whether it has all are cut too, once."""
+    """`plan(cut)` cuts the next stream, and `done` has the cuts that took place. With `closes`, it adds
+    `Connection: close` to chunked responses, as a proxy may."""
 
-    def __init__(self, broker_port, is_older):
+    def __init__(self, broker_port, closes=False):
         super().__init__((LOOPBACK, 0), Relay)
-        self.broker_port, self.is_older = broker_port, is_older
+        self.broker_port, self.closes = broker_port, closes
         self.address = f"{LOOPBACK}:{self.server_address[1]}"
-        self.sockets, self.done, self.planned = [], [], {}
+        self.sockets, self.done, self.planned = [], [], None
         self.thread = threading.Thread(target=self.serve_forever, kwargs={"poll_interval": 0.01})
 
     def __enter__(self):
@@ -146,7 +145,4 @@ class Cutter(socketserver.ThreadingTCPServer):
         self.thread.join()
 
     def plan(self, cut):
-        self.planned = {False: cut, True: Cut(cut.place, cut.way, b"event: finished")}
-
-    def take_cut(self, is_sse):
-        return self.planned.pop(is_sse, None)
+        self.planned = cut

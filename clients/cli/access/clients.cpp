@@ -10,6 +10,7 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::cli {
 namespace {
@@ -25,7 +26,7 @@ struct ListedRows {
 };
 
 std::vector<std::string_view> items_in(std::string_view object, std::string_view name) {
-  return client::json_items(client::json_member(object, name).value_or("")).value_or(std::vector<std::string_view>());
+  return values::json_items(client::json_member(object, name).value_or("")).value_or(std::vector<std::string_view>());
 }
 
 struct PagedList {

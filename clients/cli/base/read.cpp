@@ -8,6 +8,7 @@
 #include "clients/cpp/ids.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 #include "values/quantity.hpp"
 
 namespace weir::cli {
@@ -189,7 +190,7 @@ Result<HttpResponse> fetch(const Invocation& invocation, std::string_view target
 
 void print_json(std::string_view body, std::string_view name, Format format) {
   const auto array = format == Format::ndjson ? client::json_member(body, name) : std::nullopt;
-  const auto items = array ? client::json_items(*array) : std::nullopt;
+  const auto items = array ? values::json_items(*array) : std::nullopt;
   if (!items) {
     print_data(std::string(body) + (body.ends_with('\n') ? "" : "\n"));
     return;

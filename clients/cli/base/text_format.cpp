@@ -9,11 +9,10 @@
 
 #include "clients/cpp/text.hpp"
 #include "values/hex.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::cli {
 namespace {
-
-using client::utf8_character;
 
 std::string hex_byte(unsigned char byte) {
   return "\\x" + values::hex(byte, 2);
@@ -59,7 +58,7 @@ class TerminalRuler {
   [[nodiscard]] std::size_t width(std::string_view text) const {
     std::size_t columns = 0;
     while (!text.empty()) {
-      const auto character = text.substr(0, std::max<std::size_t>(utf8_character(text), 1));
+      const auto character = text.substr(0, std::max<std::size_t>(values::character_size(text), 1));
       const int known = ::wcwidth(static_cast<wchar_t>(code_point(character)));
       columns += known < 0 ? 1 : static_cast<std::size_t>(known);
       text.remove_prefix(character.size());
@@ -95,7 +94,7 @@ std::string escape(std::string_view text) {
   std::string out;
   out.reserve(text.size());
   while (!text.empty()) {
-    const auto length = utf8_character(text);
+    const auto length = values::character_size(text);
     const auto character = text.substr(0, std::max<std::size_t>(length, 1));
     if (length == 0) {
       out += hex_byte(static_cast<unsigned char>(text.front()));
@@ -113,7 +112,7 @@ std::string escape_in_json(std::string_view json) {
   std::string out;
   out.reserve(json.size());
   while (!json.empty()) {
-    const auto length = utf8_character(json);
+    const auto length = values::character_size(json);
     const auto character = json.substr(0, std::max<std::size_t>(length, 1));
     const char32_t point = length == 0 ? U'\uFFFD' : code_point(character);
     if (length == 0 || (point >= 0x7F && is_unsafe(point))) {

@@ -7,7 +7,7 @@
 /// What `cluster status` and `doctor` need to tell members from nodes of other clusters.
 namespace weir::cli {
 
-/// From one node's GET /v1/cluster. Older releases leave out some or all of it.
+/// From one node's GET /v1/cluster.
 struct Standing {
   std::string cluster_id = {};      ///< empty: the node is empty
   std::string writes_refused = {};  ///< why; empty: they are not

@@ -11,6 +11,7 @@
 #include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
+#include "values/json_slices.hpp"
 #include "values/version.hpp"
 
 namespace weir::cli {
@@ -43,7 +44,7 @@ std::string cluster_sections(const client::ClientOptions& how) {
   client::Client first(how);
   const auto cluster = first.get("/v1/cluster", "application/json");
   if (!cluster) { return bundle_section("members", escape(cluster.error().text)); }
-  const auto members = client::json_items(client::json_member(cluster->body, "members").value_or(""));
+  const auto members = values::json_items(client::json_member(cluster->body, "members").value_or(""));
   const std::string own = client::json_string(client::json_member(cluster->body, "node").value_or("")).value_or("");
   std::string text = member_sections(own, first);
   for (const std::string_view json : members.value_or(std::vector<std::string_view>())) {

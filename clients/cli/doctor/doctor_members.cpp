@@ -39,7 +39,7 @@ std::optional<double> metric(const MemberExam& member, std::string_view name) {
 std::string version_of(const MemberExam& member) {
   constexpr std::string_view kStart = "weir_build_info{version=\"";
   const std::size_t at = member.metrics.find(kStart);
-  if (at == std::string::npos) { return "an older version"; }
+  if (at == std::string::npos) { return "an unknown version"; }
   const std::size_t begin = at + kStart.size();
   return member.metrics.substr(begin, member.metrics.find('"', begin) - begin);
 }
@@ -229,7 +229,7 @@ void judge_resources(Findings& findings, const Members& members) {
   });
 }
 
-/// Members that see the same thing use the same words. No line says that all is well: older releases do not look.
+/// Members that see the same thing use the same words.
 void pass_on_warnings(Findings& findings, const std::string& check, const Members& members,
                       std::vector<std::string> Standing::* warnings) {
   std::set<std::string> distinct;
@@ -239,19 +239,7 @@ void pass_on_warnings(Findings& findings, const std::string& check, const Member
   for (const std::string& text : distinct) { findings.push_back({check, Verdict::care, text}); }
 }
 
-/// Releases without packs have none of these metrics.
 void judge_packs(Findings& findings, const Members& members) {
-  const auto has_packs = [](const MemberExam& member) { return metric(member, "weir_packs").has_value(); };
-  if (std::ranges::none_of(members, has_packs)) { return; }
-  constexpr double kPacksLevel = 5;
-  if (std::ranges::any_of(members, [](const MemberExam& member) {
-        return metric(member, "weir_ready") == 1 && metric(member, "weir_cluster_level").value_or(0) < kPacksLevel;
-      })) {
-    findings.push_back({"packs", Verdict::care,
-                        "the cluster is below feature level 5: nothing is packed or erased, and only whole log files "
-                        "are freed; finish the upgrade, or remove cluster.hold_level"});
-    return;
-  }
   check_each(findings, "packs", members, "packing keeps up", [](const MemberExam& member) -> std::string {
     constexpr double kMuch = 0.75;
     const double unpacked = metric(member, "weir_log_unpacked_bytes").value_or(0);

@@ -13,6 +13,7 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "values/event_marks.hpp"
+#include "values/json_slices.hpp"
 #include "values/quantity.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
@@ -200,7 +201,7 @@ Result<void> check(const PubOptions& options) {
 void tell_of_broken_json(const client::OutgoingEvent& event) {
   const std::string_view text = values::trim(event.data);
   const bool has_braces = text.starts_with('{') && text.ends_with('}');
-  if (!event.content_type.empty() || !has_braces || client::json_members(text)) { return; }
+  if (!event.content_type.empty() || !has_braces || values::json_members(text)) { return; }
   say("weir: the payload looks like JSON but is not, so it is text; with --content-type application/json, the broker "
       "refuses it and shows the mistake");
 }

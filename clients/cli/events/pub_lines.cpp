@@ -15,6 +15,7 @@
 #include "values/quantity.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::cli {
 namespace {
@@ -272,7 +273,7 @@ class LinePublisher {
     client::OutgoingEvent event = pattern_;
     if (ids_) { event.id = ids_->id_of(line_number_, line); }
     if (event.content_type.empty()) {
-      const bool is_text = client::is_utf8(line);
+      const bool is_text = values::is_utf8(line);
       event.content_type = is_text ? "text/plain" : "application/octet-stream";
       if (!is_text && !std::exchange(told_of_bytes_, true)) {
         say("weir: line " + std::to_string(line_number_) +

@@ -8,7 +8,7 @@
 
 namespace weir::cli {
 
-/// One row for each group. What an older broker does not report is `-`.
+/// One row for each group.
 [[nodiscard]] std::string groups_table(const std::vector<client::GroupView>& groups);
 
 /// One group: its row, its settings, its leases, and the events that hold it up.

@@ -11,6 +11,7 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 #include "values/quantity.hpp"
 
 namespace weir::cli {
@@ -25,7 +26,7 @@ std::string transaction_target(const TransactionOptions& options) {
 
 /// The items of an array in a response about transactions.
 client::Result<std::vector<std::string_view>> transaction_items(std::string_view body, std::string_view name) {
-  auto items = client::json_items(client::json_member(body, name).value_or(""));
+  auto items = values::json_items(client::json_member(body, name).value_or(""));
   if (!items) { return client::failure(client::errc::bad_answer, "the response has no list of " + std::string(name)); }
   return *std::move(items);
 }

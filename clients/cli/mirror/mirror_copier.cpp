@@ -9,6 +9,7 @@
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
+#include "clients/cli/mirror/mirror_read.hpp"
 
 namespace weir::cli {
 namespace {
@@ -133,6 +134,8 @@ MirrorProgress MirrorCopier::progress() const {
 }
 
 client::Result<void> MirrorCopier::open() {
+  if (auto fit = check_feature_level(source_.client()); !fit) { return from_cluster("source", std::move(fit.error())); }
+  if (auto fit = check_feature_level(target_.client()); !fit) { return from_cluster("target", std::move(fit.error())); }
   auto epoch = source_.open();
   if (!epoch) { return from_cluster("source", std::move(epoch.error())); }
   if (auto loaded = target_.load(); !loaded) { return from_cluster("target", std::move(loaded.error())); }
@@ -171,10 +174,6 @@ client::Result<void> MirrorCopier::open_standby() {
 }
 
 client::Result<void> MirrorCopier::keep_equal_partitions() {
-  if (const auto fit = read_feed(target_.client(), target_.topic(), ""); !fit) {
-    if (is_too_old_for_standby(fit.error())) { return {}; }
-    return from_cluster("target", fit.error());
-  }
   auto topics = equal_partitions(source_.client(), target_.client(), rules_.pattern);
   if (!topics) { return std::unexpected(std::move(topics.error())); }
   source_.keep_partitions(*std::move(topics));

@@ -29,9 +29,4 @@ namespace weir::cli {
          (error.problem && (error.problem->status >= 500 || error.problem->status == 408));
 }
 
-/// The target is of an older release, or the token lacks the right.
-[[nodiscard]] inline bool refuses_copies(const client::Error& error) {
-  return error.is_unknown_parameter("copy") || error.is_forbidden() || has_problem(error, "older-members");
-}
-
 }  // namespace weir::cli

@@ -8,13 +8,14 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 #include "values/mirror_headers.hpp"
 
 namespace weir::cli {
 namespace {
 
 /// Every other member is copied byte for byte, also one that a later release adds. The content type alone makes a
-/// tombstone, in a form that older targets accept too. With `ttl`, the target would add a tombstone to the source's.
+/// tombstone. With `ttl`, the target would add a tombstone to the source's.
 constexpr std::array<std::string_view, 9> kMembersNotCopied = {"partition", "offset",    "position", "cursor", "time",
                                                                "headers",   "tombstone", "ttl",      "batch"};
 
@@ -42,8 +43,8 @@ std::string_view epoch_of_cursor(std::string_view cursor) {
 
 std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, std::string_view target_epoch,
                                           std::optional<std::uint32_t> partition) {
-  JsonMembers members = client::json_members(event.json).value_or(JsonMembers{});
-  JsonMembers headers = client::json_members(value_of(members, "headers")).value_or(JsonMembers{});
+  JsonMembers members = values::json_members(event.json).value_or(JsonMembers{});
+  JsonMembers headers = values::json_members(value_of(members, "headers")).value_or(JsonMembers{});
 
   std::string route = client::json_string(value_of(headers, values::kMirrorRouteHeader)).value_or("");
   if (("," + route + ",").contains("," + std::string(target_epoch) + ",")) { return std::nullopt; }
@@ -64,7 +65,7 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
 }
 
 std::string without_closing(std::string_view copy) {
-  JsonMembers members = client::json_members(copy).value_or(JsonMembers{});
+  JsonMembers members = values::json_members(copy).value_or(JsonMembers{});
   std::erase_if(members, [](const auto& member) { return member.first == "last"; });
   return object_of(members);
 }

@@ -3,15 +3,15 @@
 #include <optional>
 #include <utility>
 
-#include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::cli {
 namespace {
 
 std::optional<std::vector<FeedPage::Delayed>> decode_delayed(std::string_view page, std::string_view member) {
-  const auto items = client::json_items(client::json_member(page, member).value_or(""));
+  const auto items = values::json_items(client::json_member(page, member).value_or(""));
   if (!items) { return std::nullopt; }
   std::vector<FeedPage::Delayed> all;
   for (const std::string_view item : *items) {
@@ -27,7 +27,7 @@ std::optional<std::vector<FeedPage::Delayed>> decode_delayed(std::string_view pa
 
 std::optional<FeedPage> decode_feed(std::string_view json) {
   const auto object = client::json_object_without(json, "waiting").value_or(boost::json::object());
-  const auto changed = client::json_items(client::json_member(json, "changed").value_or(""));
+  const auto changed = values::json_items(client::json_member(json, "changed").value_or(""));
   auto ended = decode_delayed(json, "ended");
   auto waiting = decode_delayed(json, "waiting");
   auto next_after = client::json_text(object, "next_after");
@@ -37,7 +37,6 @@ std::optional<FeedPage> decode_feed(std::string_view json) {
                 .position = client::json_u64(object, "position").value_or(0),
                 .time_ms = client::json_u64(object, "time_ms").value_or(0),
                 .listed_to = client::json_u64(object, "listed_to").value_or(0),
-                // An older source may have removed any.
                 .tombstones_to = client::json_u64(object, "tombstones_to").value_or(UINT64_MAX),
                 .next_after = *std::move(next_after),
                 .changed = {},
@@ -52,21 +51,10 @@ std::optional<FeedPage> decode_feed(std::string_view json) {
 client::Result<FeedPage> read_feed(client::Client& broker, std::string_view pattern, std::string_view after) {
   std::string target = "/v1/standby/" + client::percent_encode(pattern, client::Slash::keep);
   client::add_parameter(target, "after", after);
-  auto response = broker.ask_if_supported({.method = "GET", .target = std::move(target), .headers = {}, .body = {}});
-  if (!response) {
-    client::Error& error = response.error();
-    if (is_too_old_for_standby(error)) {
-      error.code = client::errc::refused;
-      error.text = "a standby needs feature level 6; upgrade all members of this cluster (" + error.text + ")";
-    }
-    return std::unexpected(std::move(error));
-  }
+  auto response = broker.get(target, "");
+  if (!response) { return std::unexpected(std::move(response.error())); }
   if (auto page = decode_feed(response->body)) { return *std::move(page); }
   return client::failure(client::errc::bad_answer, "the feed for standbys is malformed");
-}
-
-bool is_too_old_for_standby(const client::Error& error) {
-  return has_status(error, 404) || has_problem(error, "older-members");
 }
 
 }  // namespace weir::cli

@@ -29,10 +29,8 @@ struct FeedPage {
   std::vector<Delayed> waiting;
 };
 
-/// `after`: FeedPage::next_after, or empty. A cluster that is too old for standbys is errc::refused.
+/// `after`: FeedPage::next_after, or empty.
 [[nodiscard]] client::Result<FeedPage> read_feed(client::Client& broker, std::string_view pattern,
                                                  std::string_view after);
-/// Whether read_feed() has failed because the cluster is below feature level 6.
-[[nodiscard]] bool is_too_old_for_standby(const client::Error& error);
 
 }  // namespace weir::cli

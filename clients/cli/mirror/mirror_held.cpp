@@ -11,6 +11,7 @@
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
 #include "values/checksum.hpp"
+#include "values/json_slices.hpp"
 
 namespace weir::cli {
 namespace {
@@ -51,7 +52,7 @@ std::uint64_t fingerprint_of(std::string_view event) {
   static constexpr std::array<std::string_view, 5> kContent = {"topic", "key", "key_base64", "content_type",
                                                                "data_base64"};
   const auto names = has_event_id(event) ? std::span<const std::string_view>(kIdentity) : kContent;
-  const auto members = client::json_members(event);
+  const auto members = values::json_members(event);
   std::uint64_t hash = 0;
   for (std::size_t i = 0; members && i < names.size(); ++i) {
     for (const auto& [name, value] : *members) {
@@ -116,7 +117,7 @@ client::Result<void> HeldTopic::read(client::Client& target,
     client::add_parameter(url, "from", from);
     const auto page = target.get(url, "application/json");
     if (!page) { return std::unexpected(page.error()); }
-    const auto events = client::json_items(client::json_member(page->body, "events").value_or(""));
+    const auto events = values::json_items(client::json_member(page->body, "events").value_or(""));
     if (!events) { return client::failure(client::errc::bad_answer, "a page of " + name_ + " has no events"); }
     for (const std::string_view stored : *events) {
       const std::string text = client::json_string(client::json_member(stored, "key").value_or("")).value_or("");

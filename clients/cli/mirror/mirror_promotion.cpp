@@ -11,6 +11,7 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_held.hpp"
+#include "clients/cli/mirror/mirror_read.hpp"
 #include "clients/cli/mirror/mirror_target.hpp"
 #include "clients/cpp/json_slices.hpp"
 
@@ -49,6 +50,7 @@ class Promoter {
 
 client::Result<void> Promoter::run() {
   totals_.refused = 0;
+  if (auto fit = check_feature_level(target_.client()); !fit) { return fit; }
   if (auto loaded = target_.load(); !loaded) { return loaded; }
   if (!target_.checkpoint() || target_.checkpoint()->role == MirrorRole::plain) {
     return client::failure(client::errc::refused,

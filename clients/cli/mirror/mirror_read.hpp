@@ -1,4 +1,4 @@
-// The read by which a mirror learns the state of a cluster. The thread rule is that of the Client.
+// The reads by which a mirror learns the state of a cluster. The thread rule is that of the Client.
 #pragma once
 
 #include <string_view>
@@ -7,8 +7,10 @@
 
 namespace weir::cli {
 
-/// Reads up to one event, linearizably. A topic that does not exist is empty. The response has a Weir-Cursor; from an
-/// older broker, an empty one is a 204.
+/// Refuses a cluster whose brokers could drop fields of events or settings in silence.
+[[nodiscard]] client::Result<void> check_feature_level(client::Client& broker);
+
+/// Reads up to one event, linearizably. A topic that does not exist is empty. The response has a Weir-Cursor.
 [[nodiscard]] client::Result<client::HttpResponse> read_one_event(client::Client& broker, std::string_view pattern,
                                                                   std::string_view from, std::string_view accept);
 

@@ -120,8 +120,8 @@ client::Result<client::HttpResponse> put_copy(client::Client& target, std::strin
   auto response = target.ask_twice(request);
   if (response || !response.error().is_quota_exceeded()) { return response; }
   request.target += "?copy=true";
-  auto copied = target.ask_if_supported(request);
-  return !copied && refuses_copies(copied.error()) ? std::move(response) : std::move(copied);
+  auto copied = target.ask_twice(request);
+  return !copied && copied.error().is_forbidden() ? std::move(response) : std::move(copied);
 }
 
 client::Result<void> put_settings(client::Client& target, std::string_view name, boost::json::object settings) {

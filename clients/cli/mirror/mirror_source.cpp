@@ -95,8 +95,8 @@ MirrorBatch MirrorSource::next(std::string_view target_epoch) {
 void MirrorSource::confirm_idle(MirrorBatch& batch) {
   const std::string from = subscription_->cursor().empty() ? from_ : "after:" + subscription_->cursor();
   const auto page = read_linearizably(from);
-  if (page && (page->status == 204 || (client::json_member(page->body, "events") == "[]" &&
-                                       client::json_member(page->body, "up_to_date") == "true"))) {
+  if (page && client::json_member(page->body, "events") == "[]" &&
+      client::json_member(page->body, "up_to_date") == "true") {
     batch.is_idle = true;
     batch.is_last = rules_.runs_once;
   } else if (!page && rules_.runs_once && page.error().code == client::errc::unreachable) {

@@ -20,7 +20,7 @@ namespace {
 /// Only the last checkpoint is needed. But readers of `**` get a gap when retention removes one that they have not
 /// read.
 constexpr const char* kCheckpointsKept = "1000000";
-/// The target may be upgraded, or the token replaced, while the mirror runs.
+/// The token may be replaced while the mirror runs.
 constexpr std::chrono::minutes kCopiesPause{1};
 
 std::string encode_checkpoint(const MirrorCheckpoint& checkpoint) {
@@ -53,11 +53,10 @@ std::optional<MirrorCheckpoint> decode_checkpoint(std::string_view json) {
 }  // namespace
 
 client::Result<void> exempt_from_expiry(client::Client& target, std::string_view topic) {
-  const auto response =
-      target.ask_if_supported({.method = "PATCH",
-                               .target = "/v1/topics/" + client::percent_encode(topic, client::Slash::keep),
-                               .headers = {{"Content-Type", "application/json"}},
-                               .body = R"({"expire":"off"})"});
+  const auto response = target.ask_twice({.method = "PATCH",
+                                          .target = "/v1/topics/" + client::percent_encode(topic, client::Slash::keep),
+                                          .headers = {{"Content-Type", "application/json"}},
+                                          .body = R"({"expire":"off"})"});
   if (response || response.error().code == client::errc::refused) { return {}; }
   return std::unexpected(response.error());
 }
@@ -136,8 +135,8 @@ client::Result<client::HttpResponse> MirrorTarget::send(std::string body, const 
   }
   const bool may_overlap = copied_position() < next.overlap_to;
   const std::string plain = std::exchange(request.target, may_overlap ? "/v1/batch?copy=new" : "/v1/batch?copy=all");
-  auto response = client_.ask_if_supported(request);
-  if (response || !refuses_copies(response.error())) { return response; }
+  auto response = client_.ask_twice(request);
+  if (response || !response.error().is_forbidden()) { return response; }
   if (!std::exchange(without_copies_until_, client::Clock::now() + kCopiesPause)) {
     say("target: it takes no copies, so its own ids and quotas can stop this standby (" +
         escape(response.error().text) + ")");

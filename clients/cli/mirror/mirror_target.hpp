@@ -28,8 +28,8 @@ struct MirrorCheckpoint {
   std::uint64_t overlap_to = 0;
 };
 
-/// Keeps the defaults of a pattern from expiring one of a mirror's own topics. A refusal, as of a cluster that knows no
-/// expiry, is no error.
+/// Keeps the defaults of a pattern from expiring one of a mirror's own topics. A refusal, as for a token without the
+/// right, is no error.
 [[nodiscard]] client::Result<void> exempt_from_expiry(client::Client& target, std::string_view topic);
 
 class MirrorTarget {
@@ -56,7 +56,7 @@ class MirrorTarget {
  private:
   [[nodiscard]] client::Result<void> create_topic();
   [[nodiscard]] client::Error cause_of(client::Error refusal);
-  /// Sends a standby's batch as a copy, unless the target or the token does not allow that.
+  /// Sends a standby's batch as a copy, unless the token does not allow that.
   [[nodiscard]] client::Result<client::HttpResponse> send(std::string body, const MirrorCheckpoint& next);
 
   client::Client client_;

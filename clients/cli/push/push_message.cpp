@@ -13,6 +13,7 @@
 #include "values/secret.hpp"
 #include "values/time.hpp"
 #include "values/typed.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::cli {
 namespace {
@@ -116,7 +117,7 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
   if (event.last) { attributes["weirlast"] = true; }
   if (event.ttl) { attributes["weirttl"] = push_ttl_text(*event.ttl); }
   if (!metadata.key.empty()) {
-    const std::string key = client::is_utf8(metadata.key) ? metadata.key : printable_ascii(metadata.key, "");
+    const std::string key = values::is_utf8(metadata.key) ? metadata.key : printable_ascii(metadata.key, "");
     attributes["partitionkey"] = typed_attribute(metadata, "partitionkey", key);
   }
   for (const auto& header : metadata.headers) {
@@ -160,7 +161,7 @@ std::string cloud_event_body(const client::ReceivedEvent& event, const EventMeta
   body.pop_back();
   // A broker has checked payloads of these types.
   if (!is_binary && !event.data.empty() && is_json_media_type(type)) { return body + R"(,"data":)" + event.data + '}'; }
-  if (!is_binary && (type.starts_with("text/") || is_string) && client::is_utf8(event.data)) {
+  if (!is_binary && (type.starts_with("text/") || is_string) && values::is_utf8(event.data)) {
     return body + R"(,"data":)" + client::json_quoted(event.data) + '}';
   }
   return body + R"(,"data_base64":")" + client::base64_encode(event.data) + R"("})";

@@ -145,8 +145,7 @@ class Group(NamedGroup):
         await self._set_order(order, lanes)
 
     async def info(self) -> dict[str, Any]:
-        """Returns the group's settings and progress: the response to GET /v1/groups/{group}. Older brokers lack some
-        members.
+        """Returns the group's settings and progress: the response to GET /v1/groups/{group}.
 
         Example::
 
@@ -284,7 +283,7 @@ class Claim(Claimed):
     async def nack(self, delay: float = 0.0, reason: str = "", *, count: bool = True) -> None:
         """Gives back the unfinished events, which are redelivered one at a time after `delay` seconds. The first line
         of `reason` is kept for the dead letter. With `count=False`, this delivery does not count towards the group's
-        limit, unless the cluster is too old for that."""
+        limit."""
         await self._lease.nack(delay, reason, count=count)
 
 

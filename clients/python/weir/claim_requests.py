@@ -1,8 +1,7 @@
 """The requests that bring a worker its leases: claims, and commits that ask for the next claim."""
 
-import time
 import uuid
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -11,7 +10,6 @@ from weir.errors import WeirError
 from weir.events import Gap, Published
 from weir.leases import names_group
 from weir.named_group import NamedGroup, Order, order_members
-from weir.older_brokers import older_members, reason_of
 from weir.outgoing import Outgoing
 from weir.session import decoded
 from weir.transport import ANSWER_S, Answer, Request
@@ -71,10 +69,7 @@ class ClaimRequests:
         elif wait_s >= 0.001:
             query.append(("wait", duration(wait_s)))
         timeout_s = session.reconnect_s + WAIT_S + ANSWER_S
-        try:
-            answer = await self._with_id([], lambda added: self._send_claim(query + added, timeout_s, is_wanted))
-        except WeirError as error:
-            raise older_members(error) or error
+        answer = await self._send_claim([*query, self._id_parameter()], timeout_s, is_wanted)
         if names_topics:
             group._confirm(options.topics, self._ordering)
         return self._noted(granted_in(answer))
@@ -86,9 +81,7 @@ class ClaimRequests:
         options, session = self._options, self._leases.session
         query: Query = [("next", options.count), ("next_lease", duration(options.lease_s)), ("data", "base64")]
         try:
-            answer = await self._with_id(
-                query, lambda added: session.send_batch(outgoing, progress, key, query=urlencode(added))
-            )
+            answer = await session.send_batch(outgoing, progress, key, query=urlencode([*query, self._id_parameter()]))
         except BaseException as error:
             # A retry may get lease-lost although its first try was carried out.
             self._is_in_doubt |= not isinstance(error, WeirError) or error.code in ("outcome-unknown", "lease-lost")
@@ -98,9 +91,9 @@ class ClaimRequests:
     async def recover(self) -> Granted | None:
         """For a worker that stops: returns the lease that a lost response may have had. Never waits for events."""
         is_in_doubt, self._is_in_doubt = self._is_in_doubt, False
-        if not is_in_doubt or not self._leases.claim_ids.is_usable(time.monotonic()):
+        if not is_in_doubt:
             return None
-        query = [*self._claim_query(), ("claim_id", self._claim_id)]
+        query = [*self._claim_query(), self._id_parameter()]
         try:
             return granted_in(await self._send_claim(query, RECOVER_S, lambda: True))
         finally:
@@ -109,18 +102,9 @@ class ClaimRequests:
     def _claim_query(self) -> Query:
         return [("max", self._options.count), ("lease", duration(self._options.lease_s)), ("data", "base64")]
 
-    async def _with_id(self, query: Query, send: Callable[[Query], Awaitable[Answer]]) -> Answer:
-        """Has `send` add the claim id and `query` to its request, unless the broker is too old for them."""
-        if self._leases.claim_ids.is_usable(time.monotonic()):
-            self._claim_id = self._claim_id or uuid.uuid4().hex
-            added = [*query, ("claim_id", self._claim_id)]
-            try:
-                return await send(added)
-            except WeirError as error:
-                if not any(reason_of(error) == ("unknown-parameter", name) for name, _ in added):
-                    raise
-            self._leases.claim_ids.refused(time.monotonic())
-        return await send([])
+    def _id_parameter(self) -> tuple[str, str]:
+        self._claim_id = self._claim_id or uuid.uuid4().hex
+        return "claim_id", self._claim_id
 
     async def _send_claim(self, query: Query, timeout_s: float, is_wanted: Callable[[], bool]) -> Answer:
         session, name = self._leases.session, self._group.name

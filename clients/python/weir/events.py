@@ -177,7 +177,7 @@ class Event:
             topic=line["topic"],
             offset=line["offset"],
             position=line["position"],
-            cursor=line.get("cursor", ""),  # older brokers give none in a page of one topic
+            cursor=line.get("cursor", ""),
             id=line["id"],
             time=datetime.fromisoformat(line["time"]),
             raw=base64.b64decode(line["data_base64"]),
@@ -211,7 +211,7 @@ class Gap:
 
     @classmethod
     def from_json(cls, gap: Mapping[str, Any], missing: Mapping[str, Any], cursor: str = "") -> "Gap":
-        """Reads the gap of a stream or a claim. Older brokers name no cause."""
+        """Reads the gap of a stream or a claim."""
         known = cls({name: value for name, value in missing.items() if name not in ("cause", "detail")})
         detail = gap.get("detail") or f"{known} were removed by retention or with their topic"
         return cls(known.missing, cursor, gap.get("cause", "unknown"), detail)

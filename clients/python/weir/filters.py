@@ -1,4 +1,4 @@
-"""Which events a read or a subscription asks for. The broker filters; one that is too old for a filter refuses it."""
+"""Which events a read or a subscription asks for. The broker filters."""
 
 import enum
 from collections.abc import Iterable, Mapping

@@ -4,7 +4,6 @@ from urllib.parse import quote, urlencode
 
 from weir.errors import WeirError
 from weir.events import Event
-from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, name_text
@@ -28,8 +27,7 @@ async def latest_event(session: Session, request: Request) -> Event | None:
     try:
         return decoded(await session.call(request), Event.from_json)
     except WeirError as error:
-        if older := older_members(error):  # a broker without this route responds with 404, too
-            raise older from None
-        if error.code != "not-found":
+        # A wrong path in the server's address is not-found too.
+        if error.code != "not-found" or error.problem.get("reason") == "unknown-route":
             raise
         return None

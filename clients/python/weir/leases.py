@@ -11,7 +11,6 @@ from urllib.parse import quote
 
 from weir.errors import WeirError
 from weir.events import JSON
-from weir.older_brokers import Feature, may_lack_option, older_members
 from weir.process import Owner, PerProcess
 from weir.session import Session, decoded
 from weir.transport import Request
@@ -41,10 +40,7 @@ def names_group(group: str) -> Callable[[Any], bool]:
 
 async def change(session: Session, request: Request, timeout_s: float | None = None) -> Any:
     """Sends a group_request() and returns the members of the response."""
-    try:
-        return decoded(await session.call(request, timeout_s), dict)
-    except WeirError as error:
-        raise older_members(error) or error
+    return decoded(await session.call(request, timeout_s), dict)
 
 
 def is_stop(error: BaseException | None) -> bool:
@@ -84,8 +80,7 @@ class Lease:
     async def nack(self, delay_s: float, reason: str, *, count: bool, timeout_s: float | None = None) -> None:
         # Names of files may have halves of characters, which are no text to a broker.
         members = {"delay": duration(delay_s), "reason": reason[:REASON_MAX].encode(errors="replace").decode()}
-        if count or not await self._nack_uncounted(members, timeout_s):
-            await self._change("nack", members, timeout_s)
+        await self._change("nack", members if count else {**members, "count": "false"}, timeout_s)
         await self.settle()
 
     async def give_back(self, delay_s: float, reason: str, *, count: bool) -> WeirError | None:
@@ -110,19 +105,9 @@ class Lease:
         self.is_settled = True
         await self._leases.remove(self)
 
-    async def _nack_uncounted(self, members: Mapping[str, str], timeout_s: float | None) -> bool:
-        """Returns False if the cluster is too old for it."""
-        try:
-            await self._change("nack", {**members, "count": "false"}, timeout_s, final=("older-members",))
-        except WeirError as error:
-            if error.code != "older-members" and not may_lack_option(error):
-                raise
-            return False
-        return True
-
-    async def _change(self, verb: str, members: Mapping[str, str], timeout_s: float | None, **options: Any) -> Any:
+    async def _change(self, verb: str, members: Mapping[str, str], timeout_s: float | None) -> Any:
         self.owner.take()
-        request = group_request("POST", self.group, verb, {"lease": self.name, **members}, **options)
+        request = group_request("POST", self.group, verb, {"lease": self.name, **members})
         return await change(self._leases.session, request, timeout_s)
 
 
@@ -142,7 +127,6 @@ class Leases:
         """`on_busy` is told whether there is anything to give back."""
         self.session = session
         self.is_closing = False
-        self.claim_ids = Feature()  #: the parameters claim_id and next
         self._on_busy = on_busy
         self._outstanding = PerProcess(Outstanding)
 

@@ -7,7 +7,6 @@ from urllib.parse import quote, urlencode
 
 from weir.errors import WeirError
 from weir.leases import Leases, change, group_request, names_group
-from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, Start, name_text, start_text
@@ -148,4 +147,4 @@ class NamedGroup:
         except WeirError as error:
             if before.replayed:
                 error.add_note(f"{before.replayed} dead letters were replayed before this. A retry skips them.")
-            raise older_members(error) or error
+            raise

@@ -12,7 +12,6 @@ from typing import Any
 from weir.arguments import Parameters
 from weir.errors import WeirError
 from weir.events import BYTES, JSON, TEXT, OutgoingEvent, charset, is_json, media_type
-from weir.older_brokers import older_members
 from weir.traces import with_active_trace
 from weir.values import delay_text, moment_text, name_text, quoted, text_bytes, to_json
 
@@ -46,7 +45,6 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
-    needs_new_brokers: bool  #: it is delayed, a tombstone, or has marks or fields of a Kafka record
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
@@ -64,14 +62,13 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
             head += f',"{name}":{ascii_json(text)}'
     if headers := headers_of(event):
         head += f',"headers":{ascii_json(headers)}'
-    newer = schedule_member(event) + mark_members(event) + record_members(event)
-    head += newer
+    head += schedule_member(event) + mark_members(event) + record_members(event)
     if event.tombstone:
-        return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), True)
+        return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode())
     head += f',"content_type":{ascii_json(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), bool(newer))
+    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data))
 
 
 def headers_of(event: OutgoingEvent) -> dict[str, str]:
@@ -196,10 +193,6 @@ class Outgoing:
         self.expect |= other.expect
         self.closes |= other.closes
 
-    @property
-    def needs_new_brokers(self) -> bool:
-        return any(event.needs_new_brokers for event in self.events)
-
     def body(self, commit: Mapping[str, str] | None) -> bytes:
         members = [b'"publish":[%b]' % b",".join(event.json for event in self.events)]
         if commit:
@@ -219,7 +212,7 @@ class Outgoing:
 
     def own_error(self, error: WeirError) -> WeirError:
         """Returns a copy of the error of a request with these events, with what it means for them."""
-        own = copy.copy(self.needs_new_brokers and older_members(error) or error)
+        own = copy.copy(error)
         own.__cause__ = error.__cause__
         # The caller can repeat the ids that it gave, not those that were made here.
         if error.code == "outcome-unknown" and any(event.is_id_generated for event in self.events):

@@ -5,10 +5,8 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError
 from weir.events import Event
 from weir.named_group import whole_number
-from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Start, start_text
@@ -62,7 +60,7 @@ class PageQuery:
         query = {
             "topic": topics,
             "from": self._start,
-            "order": "desc" if order == "desc" else "",  # older brokers refuse the parameter
+            "order": order,
             "limit": str(whole_number(limit, "limit", 1)),
             "partition": "" if partition is None else str(whole_number(partition, "partition", 0)),
             "consistency": "linear" if linear else "",
@@ -74,13 +72,8 @@ class PageQuery:
         self._request = Request("GET", f"/v1/events?{text}", headers=HEADERS, takes_timeout=linear)
 
     async def read(self, session: Session) -> Page:
-        try:
-            answer = await session.call(self._request)
-            return decoded(answer, lambda body: self._page_of(body, answer.headers))
-        except WeirError as error:
-            if older := older_members(error):
-                raise older from None
-            raise
+        answer = await session.call(self._request)
+        return decoded(answer, lambda body: self._page_of(body, answer.headers))
 
     def _page_of(self, body: Any, headers: Mapping[str, str]) -> Page:
         # There is no cursor for an offset or a time that has yet to come.

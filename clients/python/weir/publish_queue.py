@@ -12,7 +12,6 @@ from typing import Generic, TypeVar, cast
 from weir.batch_size import EVENTS_MAX, FIRST_BYTES, BatchSize
 from weir.errors import WeirError
 from weir.events import Published
-from weir.older_brokers import Feature, may_lack_option
 from weir.outgoing import Outgoing
 
 F = TypeVar("F")
@@ -75,7 +74,6 @@ class PublishQueue(Generic[F]):
         self._is_sorted = True
         self._size = BatchSize(may_be_limited=has_token)
         self._calls_max = EVENTS_MAX  # fewer during the search for a call that is refused
-        self._not_atomic = Feature()
         self._settled_at = -math.inf
         self._outage: tuple[float, Exception] | None = None  # since when no request was served, and the last reason
 
@@ -138,7 +136,7 @@ class PublishQueue(Generic[F]):
             for event in call.outgoing.events:
                 topics.add(event.topic)
         is_plain = 1 < len(batch.calls) == len(batch.outgoing.events) and not batch.outgoing.expect
-        batch.is_atomic = not is_plain or not self._not_atomic.is_usable(now)
+        batch.is_atomic = not is_plain
         return batch if batch.calls else None
 
     def _has_room(self, call: Call[F], batch: SharedBatch[F]) -> bool:
@@ -169,21 +167,18 @@ class PublishQueue(Generic[F]):
         error = reply.results
         for call in batch.calls:
             call.may_be_stored |= reply.may_be_stored
-        is_too_new = isinstance(error, WeirError) and error.code == "older-members" and batch.outgoing.needs_new_brokers
         # Any other exception is that of a token callback.
-        if not isinstance(error, WeirError) or ((error.status is None or error.safe_to_retry) and not is_too_new):
+        if not isinstance(error, WeirError) or error.status is None or error.safe_to_retry:
             self._size.forget_link()
             self._outage = (self._outage[0] if self._outage else batch.began, error)
         else:
             self._outage = None
         if reply.is_withdrawn:
             return []
-        if len(batch.calls) == 1 or not (is_too_new or may_concern_one_call(error)):
+        if len(batch.calls) == 1 or not may_concern_one_call(error):
             return self._without([(call, error_for(call, error)) for call in batch.calls])
         if (burst := burst_in(error)) and burst < len(batch.outgoing.events) <= self._size.events:
             self._size.cap(burst)
-        elif not batch.is_atomic and may_lack_option(error):
-            self._not_atomic.refused(now)
         else:
             self._calls_max = len(batch.calls) // 2  # until the call at fault travels alone
         return []

@@ -5,7 +5,6 @@ from urllib.parse import quote, urlencode
 
 from weir.errors import WeirError
 from weir.named_group import whole_number
-from weir.older_brokers import older_members
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.values import Name, name_text
@@ -36,7 +35,7 @@ class Removal:
         except WeirError as error:
             if self._count and "dry_run" not in self._query:
                 error.add_note(f"{self._count} events were removed before this. A retry is safe.")
-            raise older_members(error) or error
+            raise
         return self._count
 
     def _request(self) -> Request:

@@ -3,7 +3,6 @@
 from urllib.parse import quote, urlencode
 
 from weir.errors import WeirError
-from weir.older_brokers import older_members, reason_of
 from weir.session import Session, decoded
 from weir.transport import Request
 from weir.tries import Tries
@@ -33,7 +32,7 @@ async def cancel_event(session: Session, request: Request, timeout_s: float | No
         except WeirError as error:
             if is_delivered(error):
                 return False
-            raise older_members(error) or error
+            raise
     if decoded(answer, lambda response: str(response["state"])) == "cancelled":
         return True
     if tries.may_be_done:
@@ -44,4 +43,4 @@ async def cancel_event(session: Session, request: Request, timeout_s: float | No
 
 def is_delivered(error: WeirError) -> bool:
     """A topic that ignores ids gets a conflict too, and its event is still to come."""
-    return error.code == "conflict" and reason_of(error)[0] != "dedup-off"
+    return error.code == "conflict" and error.problem.get("reason") != "dedup-off"

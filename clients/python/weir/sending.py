@@ -22,8 +22,6 @@ async def send(
         batch.outgoing.body(None),
         {"Content-Type": JSON},
         takes_timeout=True,
-        # Waiting for the end of an upgrade would hold up the ordinary events in the queue.
-        final=("older-members",) if batch.outgoing.needs_new_brokers else (),
         is_named_by=batch.outgoing.is_named_by,
         is_wanted=is_wanted,
         can_shrink=batch.can_shrink,

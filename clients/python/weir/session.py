@@ -13,7 +13,6 @@ from weir.addresses import Address
 from weir.errors import WeirError, bad_answer, closed
 from weir.events import JSON, Published
 from weir.members import Members
-from weir.older_brokers import belongs_to
 from weir.outgoing import Outgoing, encode
 from weir.settings import Settings
 from weir.tokens import Token
@@ -119,7 +118,6 @@ class Session:
             headers = overridden({"Weir-Min-Cursor": cursor}, headers)
         with untraced() if request.has_own_traces else contextlib.nullcontext():
             response = await self.transport.send(server, request, headers, patience)
-        # Older brokers do not echo the id.
         if response.headers.get("weir-request-id") not in (None, own["Weir-Request-Id"]):
             response.discard()
             raise NoAnswer(MISMATCH)
@@ -223,6 +221,20 @@ def any_request(method: str, path: str, body: Any, headers: Mapping[str, str] | 
     return Request(
         method, path, payload, headers, repeatable or method in ("GET", "HEAD"), math.inf, waits=is_long_poll
     )
+
+
+def belongs_to(answer: Answer, request: Request) -> bool:
+    """False if a response whose request id a proxy has dropped names other events, or another group."""
+    if request.is_named_by is None or "weir-request-id" in answer.headers:
+        return True
+    try:
+        response = answer.json()
+    except ValueError:
+        return True  # it names nothing; decoded() reports it
+    try:
+        return request.is_named_by(response)
+    except (KeyError, TypeError):
+        return not (isinstance(response, dict) and response.keys() & {"results", "group", "members", "topic"})
 
 
 def overridden(headers: Mapping[str, str], others: Mapping[str, str]) -> dict[str, str]:

@@ -4,14 +4,13 @@ import dataclasses
 import json
 import random
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from urllib.parse import urlencode
 
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed
 from weir.named_group import whole_number
-from weir.older_brokers import is_empty_and_finished, may_lack_option, older_members, omits_finished
 from weir.process import Owner
 from weir.session import Session
 from weir.stream_end import Until
@@ -54,7 +53,6 @@ class Reader:
         self._until = None if until is None else Until(until)
         self._ends_at_last = until is None and len(topics) == 1 and "*" not in topics[0]
         self._is_finished = False  # everything up to `until`, or the topic's last event, has arrived
-        self._may_be_finished = False  # the body of an older broker has ended
         self._received = ""  # the cursor of what has arrived, which is ahead of what was delivered
         self._position = 0  # of the last event that has arrived
         self._stream: Response | None = None
@@ -62,7 +60,6 @@ class Reader:
         self._rest = b""  # the beginning of a line
         self._ready: deque[Notice | WeirError] = deque()
         self._tries: Tries | None = None  # set until a connection has delivered something
-        self._probing: Tries | None = None  # those of _confirm_end()
         self._preferred: Address | None = None
         self._was_lost = False
         self._closed = False
@@ -122,20 +119,23 @@ class Reader:
 
     def close(self) -> None:
         self._closed = True
-        for tries in (self._tries, self._probing):
-            if tries:
-                tries.stop()
+        if tries := self._tries:
+            tries.stop()
         if stream := self._stream:
             stream.close()
 
-    def _request(self, headers: Mapping[str, str], *more: tuple[str, str]) -> Request:
+    def _request(self) -> Request:
         """Returns the request for a stream of what has not arrived yet."""
         start = f"after:{self._received}" if self._received else self._start
         query = [*self._query, *self._terms, *self._of_partition()]
         query += [("from", start), ("follow", "1"), ("data", "base64")]
-        if self._until:
-            query.append(("until", self._until.now()))
-        return dataclasses.replace(READ, path=f"{READ.path}?{urlencode([*query, *more])}", headers=headers)
+        # A full cursor resumes without a gap for what was gone before the subscription began.
+        prefer = "full-cursors"
+        if self._until or self._ends_at_last:
+            query.append(("until", self._until.now() if self._until else "last"))
+            prefer += ", finished"
+        headers = {**READ.headers, "Prefer": prefer}
+        return dataclasses.replace(READ, path=f"{READ.path}?{urlencode(query)}", headers=headers)
 
     def _of_partition(self) -> list[tuple[str, str]]:
         return [("partition", self._partition)] if self._partition else []
@@ -149,32 +149,6 @@ class Reader:
             raise WeirError("bad-answer", "the server does not say where the topic ends", status=answer.status)
         return answer.headers["weir-cursor"]
 
-    async def _confirm_end(self) -> None:
-        """Asks whether anything is left up to `until`. Older brokers say that only in server-sent events."""
-        request = self._request({"Accept": "text/event-stream"})
-        self._probing = Tries(self._session.members, READ, self._session.reconnect_s)
-        self._stream = await self._session.open(request, self._probing)
-        try:
-            self._is_finished = not self._closed and await is_empty_and_finished(self._stream, SILENCE_S)
-        finally:
-            self._drop()
-        self._may_be_finished = False
-        if not self._is_finished:
-            self._lose("the server ended the stream")
-
-    async def _open_stream(self, tries: Tries) -> Response:
-        # A full cursor resumes without a gap for what was gone before the subscription began.
-        has_end = self._until or self._ends_at_last
-        headers = {**READ.headers, "Prefer": "full-cursors, finished" if has_end else "full-cursors"}
-        if self._ends_at_last:
-            try:
-                return await self._session.open(self._request(headers, ("until", "last")), tries)
-            except WeirError as error:
-                # A broker that refuses it has no closed topics. The next connection may find it upgraded.
-                if not may_lack_option(error):
-                    raise
-        return await self._session.open(self._request(headers), tries)
-
     async def _connect(self) -> None:
         if self._until and self._until.text == "latest":
             self._until = Until(await self._latest())
@@ -187,10 +161,7 @@ class Reader:
             await self._session.pause(self._tries.next() + random.uniform(0, SPREAD_S))
             self._tries.server = self._preferred or self._tries.server
             self._preferred = None
-        try:
-            stream = await self._open_stream(self._tries)
-        except WeirError as error:
-            raise older_members(error) or error
+        stream = await self._session.open(self._request(), self._tries)
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
         # A cursor does not say that the read began with an offset, and so in one partition.
@@ -203,17 +174,12 @@ class Reader:
 
     async def _receive(self) -> None:
         if self._stream is None:
-            await (self._confirm_end() if self._may_be_finished else self._connect())
+            await self._connect()
             return
-        is_older = omits_finished(self._stream)
         try:
             data = await self._stream.read(SILENCE_S)
         except NoAnswer as reason:
             self._lose(str(reason))
-            return
-        if not data and self._until and is_older:
-            self._drop()
-            self._may_be_finished = True
             return
         if not data:
             self._lose("the server ended the stream")

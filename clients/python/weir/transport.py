@@ -65,7 +65,6 @@ class Request:
     answer_s: float = ANSWER_S  #: after so much silence, a repeatable request goes to the next server
     takes_timeout: bool = False  #: whether the broker can be told how long to wait for a leader
     waits: bool = False  #: whether it is a long poll
-    final: tuple[str, ...] = ()  #: error codes after which it is not retried, although that would be safe
     is_named_by: Callable[[Any], bool] | None = None  #: whether a parsed response is about this request
     is_wanted: Callable[[], bool] = lambda: True  #: it is not retried once this returns False
     can_shrink: bool = False  #: it is not retried after a timeout, because its sender can split it

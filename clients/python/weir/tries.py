@@ -116,7 +116,7 @@ class Tries:
             # That this try was rejected says nothing about the one whose response was lost.
             self.not_sent(error)
             raise self.given_up() from error
-        elif not error.safe_to_retry or error.code in self._request.final:
+        elif not error.safe_to_retry:
             raise error
         self._refusal = error
         self._stays = error.code == "rate-limited"

@@ -8,11 +8,9 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import skips
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from command_case import CommandCase
 from programs import Driver, drivers
-from releases import highest_level, released
 
 
 class Commands(CommandCase):
@@ -170,23 +168,6 @@ class Commands(CommandCase):
         for _ in range(2):
             self.assertEqual(self.queue(broker, [{"text": "x"}] * 10, token=token), [None] * 10)
         self.assertEqual(len(self.stored()), 20)
-
-    def use_older_broker(self):
-        if highest_level(released()) >= 6:
-            skips.skip("the last release knows marks")
-        self.broker = self.enterContext(Cluster(1, weir=released()))["n1"]
-
-    def test_a_batch_publisher_sends_no_mark_to_an_older_broker(self):
-        self.use_older_broker()
-        self.assertEqual(self.queue(self.broker, [{"text": "a", "last": True}], timeout_s=1), ["unreachable"])
-        self.assertEqual(self.stored(), [])
-
-    def test_an_older_broker_refuses_marks_and_serves_subscriptions(self):
-        self.use_older_broker()
-        for words in (("--last",), ("--key", "k", "--ttl", "1h")):
-            self.assertIn("too old", self.weir_error("pub", self.topic, "b", *words))
-        self.weir("pub", self.topic, "c")
-        self.assertEqual(self.weir("sub", self.topic, "--from", "0", "--count", "1", "-o", "raw"), "c\n")
 
 
 if __name__ == "__main__":

@@ -86,7 +86,7 @@ class Sub(unittest.TestCase):
 
     def test_until_ends_it_after_all_events_wherever_it_is_cut(self):
         self.client.publish_lines("cut", [{"data": number} for number in range(3)])
-        with Cutter(self.client.port, is_older=False) as cutter:
+        with Cutter(self.client.port) as cutter:
             for place, way in itertools.product(PLACES, WAYS):
                 cutter.plan(cut := Cut(place, way, b"finished"))
                 process = self.sub("cut", "--from", "earliest", "--until", "latest", server=cutter.address)

@@ -10,11 +10,10 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import manual
-import skips
 from broker_client import Answer
 from cluster import Cluster, binary, spawn, wait_until
+from faulty_server import FaultyServer
 from mirroring import Relay, check_equal, mirror_once, servers, stored
-from releases import highest_level, released
 from two_clusters import BOUND_S, TwoClusters, client, numbered
 
 
@@ -238,24 +237,14 @@ class Following(StandbyCase):
 
 
 class Refusals(StandbyCase):
-    def check_too_old(self, old):
+    def test_a_cluster_below_level_8_is_refused_before_anything_changes(self):
+        old = self.enterContext(FaultyServer(lambda call: call.answer(500)))
+        old.cluster = lambda: client(self.source).get("/v1/cluster").json() | {"level": 7, "members": []}
         self.set_topic(self.source, "jobs", {"dedup": "off"})
-        self.assertIn("source: ", self.fails(1, "needs feature level 6", "jobs", old, self.target, "--standby"))
-        self.assertIn("target: ", self.fails(1, "needs feature level 6", "jobs", self.source, old, "--standby"))
-        for cluster in (old, self.target):
-            self.assertEqual(client(cluster).get("/v1/topics").json()["topics"], [])
-
-    def test_a_cluster_below_level_6(self):
-        old = self.enterContext(Cluster(1, start=False))
-        self.restart(old, "--hold-level", "5")
-        self.check_too_old(old)
-        response = client(old).request("POST", "/v1/batch", '{"publish":[{"topic":"a","to_partition":0,"data":1}]}')
-        self.assertEqual((response.status, response.json()["type"]), (503, "urn:weir:problem:older-members"))
-
-    def test_a_cluster_of_an_earlier_release(self):
-        if highest_level(released()) >= 6:
-            skips.skip("that release knows standbys")
-        self.check_too_old(self.enterContext(Cluster(1, weir=released())))
+        for side, clusters in {"source": (old.address, self.target), "target": (self.source, old.address)}.items():
+            for role in ((), ("--standby",)):
+                self.fails(1, f"{side}: a mirror needs feature level 8", "jobs", *clusters, "--timeout", "2", *role)
+        self.assertEqual((old.asked(), client(self.target).get("/v1/topics").json()["topics"]), ([], []))
 
     def test_a_plain_mirror_may_become_a_standby_but_not_go_back(self):
         self.publish("jobs", numbered(0, 2))
