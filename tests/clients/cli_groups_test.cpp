@@ -218,18 +218,6 @@ TEST(ClientGroups, LeasesAreRenewedAndGivenBack) {
   EXPECT_EQ(broker.requests().back().body, R"({"lease":"L7","delay":"5000ms","reason":"no price"})");
 }
 
-TEST(ClientGroups, ALostAnswerToACommitIsAskedForAgain) {
-  int asked = 0;
-  const FakeBroker broker([&asked](const FakeRequest&) {
-    return ++asked == 1 ? FakeAnswer{.then = FakeAnswer::Then::say_nothing_and_close} : FakeAnswer{.body = kGroup};
-  });
-  auto client = client_of(broker);
-  const auto committed = client::commit_group(client, "g", "L7", "e7.5");
-  ASSERT_TRUE(committed) << committed.error().text;
-  ASSERT_THAT(broker.requests(), SizeIs(2));
-  EXPECT_EQ(broker.requests()[1].body, R"({"cursor":"e7.5","lease":"L7"})");
-}
-
 TEST(ClientGroups, ABatchIsOneRequestAndAskedForAgainOnlyIfItIsKnownAgain) {
   int asked = 0;
   const FakeBroker broker([&asked](const FakeRequest&) {

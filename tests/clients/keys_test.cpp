@@ -60,12 +60,5 @@ TEST(Tombstones, ArePublishedAsTheirContentTypeAndNeverWithData) {
   EXPECT_THAT(broker.requests(), ::testing::SizeIs(1));
 }
 
-TEST(Tombstones, AreMarkedWhenTheyAreRead) {
-  const auto event = decode_event(R"({"topic":"t","offset":3,"key":"k","tombstone":true,"data_base64":""})");
-  ASSERT_TRUE(event) << event.error().text;
-  EXPECT_TRUE(event->tombstone);
-  EXPECT_EQ(event->key + event->data, "k");
-}
-
 }  // namespace
 }  // namespace weir::client

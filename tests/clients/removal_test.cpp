@@ -1,6 +1,4 @@
-// clients/cpp/removal.hpp and `weir event rm`, against a broker of a few lines.
-#include "clients/cpp/removal.hpp"
-
+// `weir event rm`, against a broker of a few lines. client_behaviour.toml has the library's rules.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -27,42 +25,6 @@ std::vector<std::string> request_lines(const test::FakeBroker& broker) {
     lines.push_back(request.method + " " + request.target.substr(0, request.target.find("&timeout=")));
   }
   return lines;
-}
-
-TEST(RemoveEvents, FollowsNextAlsoPastAStepWithoutAMatchAndRetriesALostResponse) {
-  const test::FakeBroker broker(responses_in_turn({{.body = R"({"topic":"a/b","removed":1000,"next":"e1.7"})"},
-                                                   {.then = test::FakeAnswer::Then::say_nothing_and_close},
-                                                   {.body = R"({"topic":"a/b","removed":0,"next":"9"})"},
-                                                   {.body = R"({"topic":"a/b","removed":2})"}}));
-  Client client({.servers = {broker.endpoint()}});
-  const auto count = remove_events(client, "a/b", {.key = "k &+"});
-  ASSERT_TRUE(count) << count.error().text;
-  EXPECT_EQ(*count, 1002U);
-  const std::string first = "DELETE /v1/events/a/b?key=k%20%26%2B";
-  EXPECT_THAT(request_lines(broker),
-              ::testing::ElementsAre(first, first + "&after=e1.7", first + "&after=e1.7", first + "&after=9"));
-}
-
-TEST(RemoveEvents, NeedsExactlyOneSelectorAndSendsNothingOtherwise) {
-  const test::FakeBroker broker(responses_in_turn({{.body = R"({"removed":1})"}}));
-  Client client({.servers = {broker.endpoint()}});
-  for (const RemoveEventsOptions& wrong : {RemoveEventsOptions{}, RemoveEventsOptions{.offset = 0, .key = "k"},
-                                           RemoveEventsOptions{.partition = 1, .key = "k"}}) {
-    const auto count = remove_events(client, "t", wrong);
-    ASSERT_FALSE(count);
-    EXPECT_EQ(count.error().code, errc::bad_argument);
-  }
-  EXPECT_THAT(broker.requests(), ::testing::IsEmpty());
-}
-
-TEST(RemoveEvents, AResponseWithoutACountOrWithoutProgressIsAnError) {
-  for (const char* body : {R"({"topic":"t"})", R"({"topic":"t","removed":0,"next":"e1.7"})"}) {
-    const test::FakeBroker broker(responses_in_turn({{.body = body}}));
-    Client client({.servers = {broker.endpoint()}});
-    const auto count = remove_events(client, "t", {.key = "k"});
-    ASSERT_FALSE(count) << body;
-    EXPECT_EQ(count.error().code, errc::bad_answer);
-  }
 }
 
 TEST(CliEventRm, PrintsTheCountAndSendsADryRunAsOne) {

@@ -84,14 +84,6 @@ TEST_F(Workers, ThatStopFinishTheirEventAndGiveTheRestBackUncounted) {
   EXPECT_THAT(settled(), ElementsAre(R"({"cursor":"e7.2","lease":"L1"})", kUncounted));
 }
 
-TEST_F(Workers, DoNotCountAHandlerThatTheStopAborted) {
-  EXPECT_TRUE(worker.run([&](const ReceivedEvent&) -> Result<void> {
-    worker.stop();
-    return failure(errc::refused, "aborted");
-  }));
-  EXPECT_THAT(settled(), ElementsAre(kUncounted));
-}
-
 TEST_F(Workers, CountAFailureWithItsReason) {
   const auto ran = worker.run([](const ReceivedEvent& event) -> Result<void> {
     if (event.data == "1") { return {}; }
@@ -112,15 +104,6 @@ TEST_F(Workers, DoNotPassAGapThatNobodyHearsOf) {
   gap = R"("gap":{"detail":"t was deleted"},)";
   EXPECT_THAT(worker.run(succeed).error().text, HasSubstr("t was deleted"));
   EXPECT_THAT(settled(), ElementsAre(kUncounted));
-}
-
-TEST_F(Workers, PassAGapThatTheyHaveReported) {
-  gap = R"("gap":{"from_position":1,"to_position":2,"detail":"t was deleted"},)";
-  std::string heard;
-  Worker told(options(), "g", {.limit = 3, .on_gap = [&heard](const std::string& detail) { heard = detail; }});
-  EXPECT_TRUE(told.run(succeed));
-  EXPECT_EQ(heard, "t was deleted");
-  EXPECT_THAT(settled(), ElementsAre(HasSubstr("e7.9")));
 }
 
 }  // namespace

@@ -119,16 +119,6 @@ test("a claim that comes late is handled only if its lease still holds", (t) => 
   assert.deepEqual([handled, errors, verbs()], [[2], ["lease-lost"], "claim renew nack claim renew batch"]);
 }));
 
-test("a replay goes through the pages up to the end that the first one names", async () => {
-  const pages = [{next: 1_000, duplicates: 1}, {next: 2_000, duplicates: 0}, {next: null, duplicates: 2}];
-  const replay = (count) => Response.json({matched: 5, replayed: 4, until: 2_500, ...pages[count - 1]});
-  const {group, sent} = startGroup({replay});
-  assert.deepEqual(await group.replay({key: 0}), {matched: 15, replayed: 12, duplicates: 3});
-  assert.deepEqual(sent.map(({from, until, key}) => [from, until, key].join()), [",,0", "1000,2500,0", "2000,2500,0"]);
-  const stuck = startGroup({replay: () => Response.json({next: 7, until: 9})});
-  await assert.rejects(stuck.group.replay(), {code: "outcome-unknown"});
-});
-
 test("a cancellation whose response was lost is still reported", (t) => inVirtualTime(t, async () => {
   const {weir} = startGroup({a: (count) => (count === 1 ? lost() : Response.json({state: "released"}))});
   assert.deepEqual([await weir.cancel("a", "x"), await weir.cancel("a", "x")], [true, false]);

@@ -9,66 +9,14 @@ test("a broker's groups, gaps and tokens", async (t) => {
   const cluster = await startCluster(t, {nodes: 1});
   const weir = cluster.connect();
 
-  await t.test("a claim is committed together with its results", async () => {
-    await weir.publishAll("orders", [1, 2, 3].map((data) => ({data})));
-    const group = weir.group("billing");
-    const claim = await group.claim("orders", {max: 2});
-    assert.deepEqual(claim.events.map(({data, offset}) => [data, offset]), [[1, 0], [2, 1]]);
-    assert.match(claim.lease, /^L/);
+  await weir.publishAll("orders", [1, 2, 3].map((data) => ({data})));
 
-    await assert.rejects(claim.commit([{topic: "no good", data: 1}]), {code: "bad-request"});
-    await claim.commit([{topic: "invoices", data: "one"}], {through: claim.events[0].cursor});
-    await claim.commit([{topic: "invoices", data: "two"}]);
-    await assert.rejects(claim.commit([{topic: "invoices", data: "again"}]), {code: "lease-lost", status: 409});
-    assert.deepEqual((await all(weir, "invoices")).map(({data}) => data), ["one", "two"]);
-
-    const [last] = (await group.claim(null)).events;
-    assert.equal(last.data, 3);
-    assert.equal(await group.claim(null, {wait: 50}), null);
-  });
-
-  await t.test("a lease that has expired is lost", async () => {
-    await weir.publish("slow", 1);
-    const group = weir.group("slow");
-    const late = await group.claim("slow", {lease: 100});
-    const next = await waitUntil(() => group.claim("slow"), "the event comes again");
-    assert.equal(next.events[0].data, 1);
-    await assert.rejects(late.commit(), {code: "lease-lost"});
-    await next.commit();
-  });
-
-  await t.test("what is given back comes again one at a time, and says how often it came", async () => {
-    await weir.publishAll("parcels", [1, 2].map((data) => ({data})));
-    const group = weir.group("parcels");
-    const first = await group.claim("parcels");
-    // A broker knows dead letters as soon as it knows that all members do.
-    await first.nack({reason: `broken ${"x".repeat(490)}\u{1f4e6}`});
-    const second = await group.claim(null, {wait: 10_000});
-    assert.deepEqual([first.deliveries, second.deliveries, second.events.map(({data}) => data)], [0, 1, [1]]);
-    await second.nack({delay: 60_000});
-    assert.equal((await group.claim(null)).events[0].data, 2);
-    assert.equal(await group.claim(null), null);
-    await assert.rejects(second.commit(), {code: "lease-lost"});
-
-    const before = second.expires;
-    await assert.rejects(second.renew(), {code: "lease-lost"});
-    assert.equal(second.expires, before);
-  });
-
-  await t.test("a group is set elsewhere", async () => {
-    await weir.publishAll("pages/a", [1, 2, 3].map((data) => ({data})));
-    await weir.publish("pages/b", "b");
-    const group = weir.group("pages");
-    await group.create("pages/*", {from: "latest"});
-    await group.create("pages/*");
-    await assert.rejects(group.create("other"), {code: "conflict"});
-    const next = async () => (await group.claim(null)).events[0].data;
-    assert.equal(await group.claim(null), null);
-    await assert.rejects(group.seekTo(1), {code: "bad-request"});
-    assert.match(await group.seekTo(1, "pages/a"), /^e\w+\.\d+$/);
-    assert.equal(await next(), 2);
-    await group.seek("earliest");
-    assert.equal(await next(), 1);
+  await t.test("a reason is cut between characters, and a failed renewal moves no end", async () => {
+    const claim = await weir.group("billing").claim("orders");
+    await claim.nack({reason: `broken ${"x".repeat(492)}\u{1f4e6}`});
+    const {expires} = claim;
+    await assert.rejects(claim.renew(), {code: "lease-lost"});
+    assert.equal(claim.expires, expires);
   });
 
   await t.test("a lease is renewed while the handler works, but not for ever", async () => {
@@ -102,34 +50,6 @@ test("a broker's groups, gaps and tokens", async (t) => {
     await other.commit();
   });
 
-  await t.test("a poison event ends in the dead-letter topic, and its group goes on", async () => {
-    await weir.publishAll("letters", Array.from({length: 12}, (_, data) => ({data})));
-    const group = weir.group("letters");
-    await group.create("letters");
-    await group.setDeadLetters(3, "letters-dead");
-    const control = new AbortController();
-    const running = group.run("letters", (events, tx) => {
-      for (const {data} of events) {
-        if (data === 3) throw new Error("poison\nin two lines");
-        tx.publish("read", data);
-      }
-    }, {delay: 20, signal: control.signal, onError: () => {}});
-    for await (const {data, headers} of weir.subscribe("letters-dead", {from: "earliest"})) {
-      const [deliveries, reason] = ["deliveries", "reason"].map((name) => headers[`dead-letter-${name}`]);
-      assert.deepEqual([data, deliveries, reason], [3, "3", "Error: poison"]);
-      break;
-    }
-    const read = async () => (await all(weir, "read")).map(({data}) => data).toSorted((a, b) => a - b);
-    await waitUntil(async () => (await read()).length === 11, async () => `read: ${await read()}`);
-    control.abort();
-    await running;
-    assert.deepEqual(await read(), [0, 1, 2, 4, 5, 6, 7, 8, 9, 10, 11]);
-
-    await group.setDeadLetters(0, "");
-    const {max_deliveries: limit} = (await weir.request("GET", "/v1/groups/letters")).body;
-    assert.equal(limit, null);
-  });
-
   await t.test("an event whose handler fails holds up no other and comes again", async () => {
     await weir.publishAll("jobs", Array.from({length: 12}, (_, data) => ({data})));
     const control = new AbortController();
@@ -160,6 +80,7 @@ test("a broker's groups, gaps and tokens", async (t) => {
       control.abort();
     }, {signal: control.signal});
     assert.throws(() => kept.publish("nowhere", 1), {code: "bad-argument"});
+    await assert.rejects(weir.group("hasty").run("hasty"), {code: "bad-argument"}, "there is no handler");
   });
 
   await t.test("a transaction stores what an object held when it was published", async () => {
@@ -171,40 +92,6 @@ test("a broker's groups, gaps and tokens", async (t) => {
       control.abort();
     }, {signal: control.signal});
     assert.deepEqual((await all(weir, "guests")).map(({data}) => data.join("")), ["a", "ab", "abc"]);
-  });
-
-  await t.test("a group that was removed is not created again by its workers", async () => {
-    await weir.publish("once", 1);
-    const group = weir.group("once");
-    let handled = 0;
-    const ended = assert.rejects(group.run("once", () => handled++), {code: "not-found"});
-    await waitUntil(async () => handled && (await weir.request("GET", "/v1/groups/once")).body.lag === 0, "the commit");
-    await weir.request("DELETE", "/v1/groups/once");
-    await ended;
-    await assert.rejects(group.claim("once"), {code: "not-found"});
-    assert.equal(handled, 1);
-    await group.create("once");
-    assert.equal((await group.claim("once")).events.length, 1);
-    await assert.rejects(group.claim("other"), {code: "conflict"});
-  });
-
-  await t.test("shutdowns in a handler leave no lease behind, and make no dead letter", async () => {
-    const group = weir.group("deploys");
-    await group.create("deploys");
-    await group.setDeadLetters(1, "deploys-dead");
-    await weir.publish("deploys", 1);
-    const errors = [];
-    const options = {lease: 3_600_000, delay: 3_600_000, onError: (error) => errors.push(error)};
-    for (let shutdowns = 0; shutdowns < 3; shutdowns++) {
-      const control = new AbortController();
-      await group.run("deploys", () => {
-        control.abort();
-        control.signal.throwIfAborted();
-      }, {...options, signal: control.signal});
-      const claim = await group.claim(null);
-      assert.deepEqual([claim.events[0].data, claim.deliveries, errors], [1, 0, []]);
-      await claim.nack({count: false});
-    }
   });
 
   await t.test("a gap names its cause, and a cursor that resumes behind it", async () => {
@@ -236,11 +123,6 @@ test("a broker's groups, gaps and tokens", async (t) => {
     await group.seek(new Date(time));
     assert.equal((await group.claim(null)).events[0].data, "early");
     await assert.rejects(all(weir, "times", {from: new Date("never")}), {code: "bad-argument"});
-  });
-
-  await t.test("a worker stops when it may not go on", async () => {
-    await assert.rejects(weir.group("billing").run("other/topic", () => {}), {code: "conflict"});
-    await assert.rejects(weir.group("billing").run("orders/new"), {code: "bad-argument"});
   });
 
   await t.test("events that retention removed are reported", async () => {

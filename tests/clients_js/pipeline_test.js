@@ -66,25 +66,12 @@ test("groups", async (t) => {
     assert.deepEqual(errors, Array(9).fill("once"));
   });
 
-  await t.test("an order is set, shown and insisted on", async () => {
-    const group = weir.group("steps");
-    await weir.publishAll("steps", [{data: 1, key: "a"}, {data: 2, key: "a"}]);
-    const first = await group.claim("steps", {order: "topic", lanes: 8, max: 1});
-    assert.equal(await group.claim("steps"), null);
-    await assert.rejects(group.claim("steps", {order: "key"}), {code: "conflict"});
-    await assert.rejects(group.create("steps", {order: "key"}), {code: "conflict"});
-    await assert.rejects(group.setOrder("key"), {code: "conflict"});
-    const {order, lanes, unfinished} = await group.info();
-    assert.deepEqual([order, lanes, unfinished], ["topic", 8, 2]);
-
+  await t.test("a commit takes the next claim", async () => {
+    await weir.publishAll("steps", [{data: 1}, {data: 2}]);
+    const first = await weir.group("steps").claim("steps", {max: 1});
     const {next} = await first.commit([{topic: "steps-done", data: 1}], {next: 5, nextLease: kHourMs});
     assert.deepEqual([dataOf(next.events), Date.parse(next.expires) - Date.now() > kHourMs / 2], [[2], true]);
     assert.equal((await next.commit([], {next: 5})).next, null);
-    for (const [wanted, options] of [["key", {lanes: 4}], [null, {}]]) {
-      await group.setOrder(wanted, options);
-      const info = await group.info();
-      assert.deepEqual([info.order, info.lanes], [wanted, options.lanes ?? null]);
-    }
   });
 
   await t.test("a worker uses a WebSocket, and responses that are lost there or on HTTP cost no lease", async (t) => {
@@ -102,22 +89,6 @@ test("groups", async (t) => {
     const proxy = await startProxy(t, cluster.servers[0], (text) => !text.startsWith("HTTP/1.1 101") || !++refused);
     await copy(cluster.connect(proxy), "plain", 50, {max: 2});
     assert.ok(refused > 0);
-  });
-
-  await t.test("dead letters are replayed once", async () => {
-    const group = weir.group("mails");
-    await group.create("mails");
-    await assert.rejects(group.replay(), {code: "conflict"});
-    await group.setDeadLetters(1, "mails-dead");
-    await weir.publishAll("mails", ["a", "b"].map((key) => ({data: key, key})));
-    await waitUntil(async () => {
-      await (await group.claim(null))?.nack({reason: "no route"});
-      return (await group.info()).unfinished === 0;
-    }, "both are dead letters");
-    assert.deepEqual(await group.replay({reason: "no route", dryRun: true}), {matched: 2, replayed: 0, duplicates: 0});
-    assert.deepEqual(await group.replay({key: "b", topic: "mails"}), {matched: 1, replayed: 1, duplicates: 0});
-    assert.deepEqual(await group.replay(), {matched: 2, replayed: 1, duplicates: 1});
-    assert.deepEqual(dataOf((await group.claim(null)).events), ["b", "a"]);
   });
 
   await t.test("a worker's WebSocket carries wide names and tombstones", async (t) => {

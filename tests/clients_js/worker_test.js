@@ -32,12 +32,6 @@ test("a handler that throws during a shutdown costs its events no delivery", asy
   }
 });
 
-test("a handler that returns during a shutdown is committed", async () => {
-  const {group, changes, signal, stop} = startGroup();
-  await group.run("a", stop, {signal});
-  assert.deepEqual(changes().map(([verb]) => verb), ["batch"]);
-});
-
 test("events that are granted while the worker stops are given back", async () => {
   const claim = (request) => (stop(), request.signal.throwIfAborted(), claimed());
   const {group, changes, signal, stop} = startGroup({claim});

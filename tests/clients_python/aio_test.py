@@ -213,38 +213,6 @@ class OneBroker(unittest.IsolatedAsyncioTestCase):
         await client.close()
         await asyncio.wait_for(loops, 10)
 
-    async def test_a_worker_stores_results_and_progress_together(self):
-        async with self.client.batch() as batch:
-            for number in range(5):
-                batch.publish("orders", number)
-        group = self.client.group("billing")
-        async for claim in group.claims("orders", max=3, wait=0):
-            async with claim.batch(claim.events[0]) as batch:
-                batch.publish("invoices", claim.events[0].data)
-            await claim.commit()
-        answer = await self.client.request("GET", "/v1/groups/billing")
-        self.assertEqual(answer.json()["lag"], 0)
-        async with self.client.subscribe("invoices", from_="earliest") as events:
-            notices = events.notices()
-            self.assertEqual([(await anext(notices)).data for _ in range(2)], [0, 3])
-            self.assertIsInstance(await anext(notices), weir.CaughtUp)
-
-    async def test_a_poison_event_ends_in_the_dead_letter_topic(self):
-        await self.client.publish_all("parcels", range(3))
-        group = self.client.group("post")
-        await group.create("parcels")
-        await group.set_dead_letters(2, "parcels-dead")
-        await group.seek("latest")
-        await group.seek_to(0)
-        async for claim in group.claims(delay=0.02, wait=1):
-            await claim.renew()
-            with contextlib.suppress(ZeroDivisionError):
-                async with claim.batch() as batch:
-                    for event in claim:
-                        batch.publish("sent", 1 // event.data)
-        async with self.client.subscribe("parcels-dead", from_="earliest") as letters:
-            self.assertEqual((await anext(letters)).headers["dead-letter-deliveries"], "2")
-
     async def test_a_lease_is_renewed_during_work(self):
         await self.client.publish("long", 1)
         # A long lease that is renewed often: no pause of the machine lets it expire.

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Workers of the Python client finish each event once: results and progress are stored together, or not at all."""
 
-import contextlib
 import json
 import threading
 import unittest
@@ -56,28 +55,11 @@ class OneBroker(unittest.TestCase):
             batch.publish("b/invoices", 1 // 0)
         self.assertEqual(self.count("b/invoices"), 0)
         again = self.claim("b", wait=20)
-        self.assertEqual(([event.data for event in again], claim.deliveries, again.deliveries), ([0], 0, 1))
+        self.assertEqual(([event.data for event in again], again.deliveries), ([0], 1))
         again.nack(delay=60, reason="it is broken \udcff")
-        self.assertEqual([event.data for event in self.claim("b")], [1])
-        self.assertEqual(list(self.client.group("b").claims(wait=0)), [])
-        with self.assertRaises(weir.LeaseLostError):
+        with self.assertRaises(weir.LeaseLostError) as caught:
             again.renew()
-
-    def test_a_poison_event_ends_in_the_dead_letter_topic_and_its_group_goes_on(self):
-        self.client.publish_all("h/orders", range(12))
-        group = self.client.group("h")
-        group.create("h/orders")
-        group.set_dead_letters(3, "h/dead")
-        for claim in group.claims(delay=0.02, wait=1):
-            with contextlib.suppress(ZeroDivisionError), claim.batch() as batch:
-                for event in claim:
-                    batch.publish("h/invoices", 1 / (event.data - 3))
-        self.assertEqual(self.count("h/invoices"), 11)
-        letter = next(self.client.subscribe("h/dead", from_="earliest"))
-        self.assertEqual((letter.data, letter.headers["dead-letter-deliveries"]), (3, "3"))
-        self.assertRegex(letter.headers["dead-letter-reason"], "^ZeroDivisionError: .* by zero$")
-        group.set_dead_letters(0, "")
-        self.assertIsNone(self.client.request("GET", "/v1/groups/h").json()["dead_letter"])
+        self.assertFalse(caught.exception.safe_to_retry)
 
     def test_a_lease_is_renewed_during_work_but_not_for_ever(self):
         self.client.publish("i/orders", 1)
@@ -96,64 +78,12 @@ class OneBroker(unittest.TestCase):
             break
         other.commit()
 
-    def test_a_group_is_set_elsewhere(self):
-        self.client.publish_all("j/a", range(3))
-        self.client.publish("j/b", "b")
-        group = self.client.group("j")
-        group.create("j/*", from_="latest")
-        group.create("j/*")
-        with self.assertRaisesRegex(weir.WeirError, "^conflict: "):
-            group.create("other")
-        self.assertEqual(list(group.claims(wait=0)), [])
-        with self.assertRaisesRegex(weir.WeirError, "^bad-request: "):
-            group.seek_to(1)
-        group.seek_to(1, "j/a")
-        self.assertEqual(self.claim("j").events[0].data, 1)
-        self.assertEqual(group.seek("earliest"), self.progress("j"))
-        self.assertEqual(self.claim("j").events[0].data, 0)
-
-    def test_a_lost_lease_stores_nothing(self):
-        self.client.publish("c/orders", 1)
-        late = self.claim("c", "c/orders", lease=0.1)
-        self.claim("c", wait=20)
-        with self.assertRaises(weir.LeaseLostError) as caught, late.batch() as batch:
-            batch.publish("c/invoices", 1)
-        self.assertEqual((caught.exception.status, caught.exception.safe_to_retry), (409, False))
-        self.assertEqual(self.count("c/invoices"), 0)
-
-    def test_a_claim_can_be_finished_event_by_event(self):
-        self.client.publish_all("d/orders", range(3))
-        claim = self.claim("d", "d/orders")
-        for event in claim:
-            claim.commit(event)
-            self.assertEqual(self.progress("d"), event.cursor)
-        self.assertEqual(list(self.client.group("d").claims(wait=0)), [])
-
     def test_claims_wait_for_events(self):
         claims = self.client.group("e").claims("e/orders")
         publisher = threading.Timer(0.2, self.client.publish, ("e/orders", "late"))
         publisher.start()
         self.assertEqual([event.data for event in next(claims)], ["late"])
         publisher.join()
-
-    def test_a_batch_whose_answer_was_lost_is_stored_once(self):
-        self.client.request("PUT", "/v1/topics/f/invoices", {"dedup": "off"})
-        self.client.publish_all("f/orders", range(2))
-
-        def forward(call):
-            call.forward(self.broker.http_port, answer=True)
-
-        def lose(call):
-            call.forward(self.broker.http_port, answer=False)
-
-        server = self.enterContext(FaultyServer(one_after_the_other(forward, lose, forward, lose, forward)))
-        with weir.Client(server.address) as client:
-            claim = next(client.group("f").claims("f/orders"))
-            with claim.batch(claim.events[0]) as batch:
-                batch.publish("f/invoices", 0)
-            self.assertTrue(batch.results[0].duplicate)
-            claim.commit()
-        self.assertEqual((self.count("f/invoices"), self.progress("f")), (1, claim.cursor))
 
     def test_closing_the_client_ends_the_loop_of_a_worker(self):
         client = weir.Client(self.broker.http_address)

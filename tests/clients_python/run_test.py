@@ -269,7 +269,31 @@ class Run:
         self.assertEqual(errors, [("quota", None)])
         self.assert_left(0)
 
+    def test_a_replay_that_fails_says_what_it_did(self):
+        page = {"group": self.name, "matched": 5, "replayed": 3, "duplicates": 2, "next": 1000, "until": 2500}
+        self.proxy.behaviour = lambda call: call.answer(200, page)
+        with self.assertRaisesRegex(weir.WeirError, "^bad-answer: ") as caught:
+            self.done(self.group.replay())
+        self.assertRegex(caught.exception.__notes__[0], "^3 dead letters were replayed")
+
+    def test_a_claim_with_a_known_order_cannot_bring_back_a_removed_group(self):
+        self.done(self.group.create(self.name))
+        self.done(self.group.set_order("key", lanes=2))
+        self.assertIsNone(self.first(self.group.claims(self.name, order="key", wait=0)))
+        self.assertNotIn("topic", query_of(self.asked("claim")[-1]))
+
     def test_bad_arguments_send_nothing(self):
+        for kind, call in [
+            (ValueError, lambda: self.group.create("a", order="KEY")),
+            (ValueError, lambda: self.group.set_order(None, lanes=4)),
+            (ValueError, lambda: self.group.set_order("key", lanes=1025)),
+            (TypeError, lambda: self.group.set_order("key", lanes=True)),
+            (ValueError, lambda: self.group.claims(order="key")),
+            (ValueError, lambda: self.group.replay(start=-1)),
+            (TypeError, lambda: self.group.replay(until="latest")),
+        ]:
+            with self.assertRaises(kind):
+                self.done(call())
         for kind, options in [
             (ValueError, {"concurrency": 0}),
             (ValueError, {"concurrency": 1025}),

@@ -146,17 +146,6 @@ class Threads(WithProxy):
         self.assertEqual(seen, [])
         self.assert_given_back()
 
-    def test_a_removed_group_stays_removed(self):
-        group = self.client().group(self.name)
-        with self.assertRaisesRegex(weir.WeirError, "^not-found"):
-            for claim in group.claims(self.name):
-                claim.commit()
-                self.direct.request("DELETE", f"/v1/groups/{self.name}")
-        with self.assertRaisesRegex(weir.WeirError, "^not-found"):
-            next(group.claims(self.name))
-        creating = [call.path for call in self.proxy.asked() if "topic=" in call.path]
-        self.assertEqual(["wait=" in path for path in creating], [False])
-
 
 class Signals(WithProxy):
     def signal(self, number, how, server=None):

@@ -21,6 +21,8 @@
 #include "clients/cpp/ids.hpp"
 #include "clients/cpp/keys.hpp"
 #include "clients/cpp/pages.hpp"
+#include "clients/cpp/removal.hpp"
+#include "clients/cpp/replay.hpp"
 #include "clients/cpp/subscription.hpp"
 #include "clients/cpp/worker.hpp"
 #include "values/base64.hpp"
@@ -39,6 +41,46 @@ std::string text_of(const json::object& object, std::string_view name) {
 
 std::int64_t times_of(const json::object& object) {
   return object.contains("times") ? object.at("times").as_int64() : 1;
+}
+
+std::optional<std::uint64_t> number_of(const json::object& object, std::string_view name) {
+  return object.contains(name) ? std::optional(object.at(name).to_number<std::uint64_t>()) : std::nullopt;
+}
+
+std::chrono::milliseconds span_of(const json::object& object, std::string_view name, std::uint64_t otherwise) {
+  return std::chrono::milliseconds(number_of(object, name).value_or(otherwise));
+}
+
+Order order_of(const json::object& command) {
+  const std::string name = text_of(command, "order");
+  if (name.empty()) { return Order::none; }
+  return name == "key" ? Order::key : Order::topic;
+}
+
+EventFilter filter_of(const json::object& command) {
+  EventFilter filter;
+  if (command.contains("keys")) { filter.keys = json::value_to<std::vector<std::string>>(command.at("keys")); }
+  if (const json::value* headers = command.if_contains("headers")) {
+    for (const auto& header : headers->as_object()) {
+      for (const json::value& value : header.value().as_array()) {
+        filter.headers.emplace_back(header.key(),
+                                    value.is_string() ? std::string(value.as_string()) : json::serialize(value));
+      }
+    }
+  }
+  return filter;
+}
+
+json::object summary_of(const std::vector<ReceivedEvent>& events) {
+  json::array texts;
+  json::array offsets;
+  json::array cursors;
+  for (const ReceivedEvent& event : events) {
+    texts.emplace_back(event.tombstone ? "deleted " + event.key : event.data);
+    offsets.emplace_back(event.offset);
+    cursors.emplace_back(event.cursor);
+  }
+  return {{"texts", texts}, {"offsets", offsets}, {"cursors", cursors}};
 }
 
 OutgoingEvent event_of(const json::object& object) {
@@ -78,6 +120,11 @@ json::object failed(const Error& error) {
   return {{"error", names.at(error.code)}, {"detail", error.text}};
 }
 
+template <class T>
+json::object done(const Result<T>& result) {
+  return result ? json::object() : failed(result.error());
+}
+
 class Commands {
  public:
   explicit Commands(std::string way) : way_(std::move(way)) {}
@@ -101,7 +148,20 @@ class Commands {
                                                    {"subscribe", &Commands::subscribe},
                                                    {"subscribed", &Commands::subscribed},
                                                    {"next", &Commands::next},
+                                                   {"delete_key", &Commands::tombstone},
+                                                   {"remove", &Commands::remove},
+                                                   {"create_group", &Commands::create},
+                                                   {"set_order", &Commands::set_order},
+                                                   {"set_dead_letters", &Commands::set_dead_letters},
+                                                   {"seek", &Commands::seek},
+                                                   {"info", &Commands::info},
+                                                   {"replay", &Commands::replay},
+                                                   {"claim", &Commands::take},
+                                                   {"commit", &Commands::commit},
+                                                   {"nack", &Commands::nack},
+                                                   {"renew", &Commands::renew},
                                                    {"work", &Commands::work}};
+    group_ = text_of(command, "group");
     return (this->*methods.at(text_of(command, "do")))(command);
   }
 
@@ -125,6 +185,7 @@ class Commands {
     callback_count_ = 0;
     subscription_.reset();
     removed_.clear();
+    claims_.clear();
     client_.emplace(std::move(options));
     publisher_.emplace(client_->options());
     return {};
@@ -238,11 +299,33 @@ class Commands {
   }
 
   json::object latest(const json::object& command) {
-    const auto event = get_key(client_.value(), text_of(command, "topic"), text_of(command, "key"));
-    if (!event) { return failed(event.error()); }
+    const auto event = get_key(client_.value(), text_of(command, "topic"), text_of(command, "key"),
+                               {.linearizable = command.contains("linear"), .payload = Payload::exact});
+    if (!event) {
+      const auto& problem = event.error().problem;
+      const bool is_absent = problem && problem->name() == "not-found" && problem->reason.empty();
+      return is_absent ? json::object{{"absent", true}} : failed(event.error());
+    }
     std::string bytes;
     values::append_base64(bytes, event->data);
-    return {{"bytes", bytes}};
+    return {{"bytes", bytes}, {"topic", event->topic}, {"offset", event->offset}};
+  }
+
+  json::object tombstone(const json::object& command) {
+    const auto stored =
+        delete_key(client_.value(), text_of(command, "topic"), text_of(command, "key"), text_of(command, "id"));
+    if (!stored) { return failed(stored.error()); }
+    return {{"offset", stored->offset}, {"duplicate", stored->duplicate}};
+  }
+
+  json::object remove(const json::object& command) {
+    RemoveEventsOptions options{
+        .offset = number_of(command, "offset"), .key = text_of(command, "key"), .dry_run = command.contains("dry_run")};
+    if (const auto partition = number_of(command, "partition")) {
+      options.partition = static_cast<std::uint32_t>(*partition);
+    }
+    const auto count = remove_events(client_.value(), text_of(command, "topic"), options);
+    return count ? json::object{{"count", *count}} : failed(count.error());
   }
 
   json::object get(const json::object& command) {
@@ -260,20 +343,26 @@ class Commands {
   }
 
   json::object read(const json::object& command) {
-    const SubscribeOptions wanted{.pattern = text_of(command, "topic"),
-                                  .from = text_of(command, "do") == "state" ? "state" : "earliest",
-                                  .until = text_of(command, "until")};
+    if (command.contains("as_page")) {
+      const auto found = client::read(client_.value(), text_of(command, "topic"), {.filter = filter_of(command)});
+      return found ? summary_of(found->events) : failed(found.error());
+    }
+    SubscribeOptions wanted{.pattern = text_of(command, "topic"),
+                            .from = text_of(command, "do") == "state" ? "state" : "earliest",
+                            .until = text_of(command, "until"),
+                            .filter = filter_of(command)};
+    if (command.contains("from")) { wanted.from = text_of(command, "from"); }
     Subscription subscription(client_.value().options(), wanted);
-    json::array texts;
+    std::vector<ReceivedEvent> events;
     while (!subscription.is_finished()) {
       const auto notice = subscription.next(std::chrono::seconds(1));
       if (!notice) { return failed(notice.error()); }
       if (!*notice) { continue; }
-      if (const auto* event = std::get_if<ReceivedEvent>(&**notice)) { texts.emplace_back(event->data); }
-      if (std::holds_alternative<Gap>(**notice)) { texts.emplace_back("gap"); }
+      if (const auto* event = std::get_if<ReceivedEvent>(&**notice)) { events.push_back(*event); }
+      if (std::holds_alternative<Gap>(**notice)) { return {{"error", "gap"}}; }
       if (std::holds_alternative<CaughtUp>(**notice) && wanted.until.empty()) { break; }
     }
-    return {{"texts", texts}};
+    return summary_of(events);
   }
 
   json::object subscribe(const json::object& command) {
@@ -316,27 +405,111 @@ class Commands {
     }
   }
 
+  json::object create(const json::object& command) {
+    return done(create_group(client_.value(), group_, {text_of(command, "topic")}, text_of(command, "from"),
+                             order_of(command)));
+  }
+
+  json::object set_order(const json::object& command) {
+    return done(change_group(client_.value(), group_,
+                             {.order = order_of(command), .lanes = number_of(command, "lanes").value_or(0)}));
+  }
+
+  json::object set_dead_letters(const json::object& command) {
+    const GroupChange::DeadLetters letters{number_of(command, "deliveries").value(), text_of(command, "to")};
+    return done(change_group(client_.value(), group_, {.dead_letters = letters}));
+  }
+
+  json::object seek(const json::object& command) {
+    const auto offset = number_of(command, "offset");
+    const auto moved = offset ? seek_group_to(client_.value(), group_, *offset, text_of(command, "of"))
+                              : seek_group(client_.value(), group_, text_of(command, "to"));
+    return moved ? json::object{{"cursor", moved->group.cursor}} : failed(moved.error());
+  }
+
+  json::object info(const json::object& /*command*/) {
+    const auto found = group_info(client_.value(), group_);
+    return found ? json::parse(found->json).as_object() : failed(found.error());
+  }
+
+  json::object replay(const json::object& command) {
+    const auto totals = replay_group(client_.value(), group_,
+                                     {.from = number_of(command, "from"),
+                                      .until = number_of(command, "until"),
+                                      .topic = text_of(command, "of"),
+                                      .key = text_of(command, "key"),
+                                      .reason = text_of(command, "reason"),
+                                      .dry_run = command.contains("dry_run")});
+    if (!totals) { return failed(totals.error()); }
+    return {{"totals", json::array{totals->matched, totals->replayed, totals->duplicates}}};
+  }
+
+  json::object take(const json::object& command) {
+    const auto claimed = claim(client_.value(), group_,
+                               {.topics = {text_of(command, "topic")},
+                                .max = number_of(command, "max").value_or(10),
+                                .lease = span_of(command, "lease_ms", 3'600'000),
+                                .wait = span_of(command, "wait_ms", 0),
+                                .order = order_of(command),
+                                .lanes = number_of(command, "lanes").value_or(0)});
+    if (!claimed) { return failed(claimed.error()); }
+    if (!*claimed) { return summary_of({}); }
+    json::object result = summary_of(claims_.emplace_back(**claimed).events);
+    result["deliveries"] = claims_.back().deliveries;
+    return result;
+  }
+
+  [[nodiscard]] const GroupClaim& claim_of(const json::object& command) const {
+    return claims_.at(number_of(command, "claim").value_or(claims_.size() - 1));
+  }
+
+  json::object commit(const json::object& command) {
+    const GroupClaim& held = claim_of(command);
+    const auto through = number_of(command, "through");
+    const std::string cursor = through ? held.events.at(*through).cursor : held.cursor;
+    if (!command.contains("text")) { return done(commit_group(client_.value(), group_, held.lease, cursor)); }
+    return done(publish_batch(client_.value(), {.publish = {{text_of(command, "results"), event_of(command)}},
+                                                .commit = Batch::Commit{group_, held.lease, cursor},
+                                                .key = group_ + held.lease + text_of(command, "text")}));
+  }
+
+  json::object nack(const json::object& command) {
+    return done(nack_group(client_.value(), group_, claim_of(command).lease,
+                           {.delay = span_of(command, "delay_ms", 0),
+                            .reason = text_of(command, "reason"),
+                            .count = !command.contains("uncounted")}));
+  }
+
+  json::object renew(const json::object& command) {
+    return done(renew_group(client_.value(), group_, claim_of(command).lease, std::chrono::hours(1)));
+  }
+
   json::object work(const json::object& command) {
     json::array handled;
     json::array gaps;
-    const std::string name = text_of(command, "topic");
-    Worker worker(client_.value().options(), name,
-                  {.topics = {name},
-                   .max = 1,
+    Worker worker(client_.value().options(), group_,
+                  {.topics = {text_of(command, "topic")},
+                   .max = number_of(command, "max").value_or(1),
                    .payload = Payload::exact,
                    .retry_delay = std::chrono::milliseconds(10),
                    .on_gap = [&](const std::string& detail) { gaps.emplace_back(detail); }});
     const auto ran = worker.run([&](const ReceivedEvent& event) -> Result<void> {
       handled.emplace_back(event.data);
       if (event.data.starts_with("stop")) { worker.stop(); }
-      if (event.data != "fail" && event.data != "stop and give up") { return {}; }
-      return failure(errc::refused, "it fails as it was told");
+      if (event.data == "fail" || event.data == "stop and give up") {
+        return failure(errc::refused, "it fails as it was told");
+      }
+      if (!command.contains("results")) { return {}; }
+      const auto copied = client_->publish(text_of(command, "results"), {.data = event.data});
+      return copied ? Result<void>() : std::unexpected(copied.error());
     });
     if (!ran) { return failed(ran.error()); }
     return {{"handled", handled}, {"gaps", gaps}};
   }
 
   std::string way_;
+  std::string group_;  // of the current command
+  std::vector<GroupClaim> claims_;
   std::optional<Client> client_;
   std::optional<BatchPublisher> publisher_;
   std::optional<Subscription> subscription_;

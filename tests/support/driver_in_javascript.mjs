@@ -1,39 +1,59 @@
-// Lets client_behaviour_test.py use the JavaScript client. driver_in_python.py lists the commands.
+// Lets client_behaviour_test.py use the JavaScript client. driver_in_python.py lists the commands. With the
+// argument `other`, calls go through fetch() and subscriptions over a WebSocket.
 
 import {readFile} from "node:fs/promises";
 import {createInterface} from "node:readline";
 
 import {WeirError, connect} from "../../clients/js/weir.js";
 
+const kTransports = process.argv[2] === "other" ? {fetch, transport: "websocket"} : {};
+
 function dataOf({text, bytes, json, unfit, times = 1}) {
   if (unfit) return {order: {tags: [0, {set: new Set([1]), nan: NaN}[unfit]]}};
-  if (bytes === undefined) return json ?? text.repeat(times);
+  if (bytes === undefined) return json ?? text?.repeat(times);
   const once = Buffer.from(bytes, "base64");
   return Buffer.alloc(once.length * times, once);
 }
 
 function eventOf(event) {
   const {id, key, headers, text, content_type: contentType = text === undefined ? undefined : "text/plain"} = event;
-  const {last, replace, ttl_ms: ttl, delay_ms: delay} = event;
-  return {data: dataOf(event), id, key, headers, contentType, last, replace, ttl, delay};
+  const {last, replace, tombstone, ttl_ms: ttl, delay_ms: delay} = event;
+  return {data: dataOf(event), id, key, headers, contentType, last, replace, tombstone, ttl, delay};
+}
+
+function summaryOf(events) {
+  const texts = events.map(({tombstone, key = "", text}) => (tombstone ? `deleted ${key}` : text));
+  return {texts, offsets: events.map(({offset}) => offset), cursors: events.map(({cursor}) => cursor)};
+}
+
+/** What a callback has reported, for commands that wait for it. */
+function queue() {
+  const {writable, readable} = new TransformStream({}, {}, {highWaterMark: Infinity});
+  const [writer, reader] = [writable.getWriter(), readable.getReader()];
+  return {put: (item) => void writer.write(item), take: async () => (await reader.read()).value};
 }
 
 let weir;
+let group;
+let claims;
+let watched;
 let timeout;
 let subscription;
 let callbacks;
 
 const commands = {
-  connect({server, timeout_ms: deadline, token, token_file: tokenFile, token_callback: file, ...renewal}) {
-    const {token_retry_ms: tokenRetry, failing_calls: failing = 0} = renewal;
+  connect({server, group: name = "g", timeout_ms: deadline, token, token_file: tokenFile, ...renewal}) {
+    const {token_callback: file, token_retry_ms: tokenRetry, failing_calls: failing = 0} = renewal;
     subscription?.control.abort();
+    watched?.table.close();
     timeout = deadline;
     callbacks = 0;
     const callback = () => {
       if (++callbacks <= failing) throw new Error("the login service is down");
       return readFile(file, "utf8");
     };
-    weir = connect({servers: server, deadline, tokenFile, token: file ? callback : token, tokenRetry});
+    weir = connect({servers: server, deadline, tokenFile, token: file ? callback : token, tokenRetry, ...kTransports});
+    [group, claims] = [weir.group(name), []];
   },
 
   callbacks() {
@@ -84,8 +104,16 @@ const commands = {
     return {cancelled: await weir.cancel(topic, id)};
   },
 
-  async get_key({topic, key}) {
-    return {bytes: btoa((await weir.getKey(topic, key))?.text ?? "")};
+  async get_key({topic, key, linear}) {
+    const event = await weir.getKey(topic, key, {consistency: linear && "linear"});
+    if (!event) return {absent: true};
+    return {bytes: Buffer.from(event.text ?? event.data).toString("base64"), topic: event.topic, offset: event.offset};
+  },
+
+  delete_key: ({topic, key, id}) => weir.deleteKey(topic, key, {id}),
+
+  async remove({topic, offset, partition, key, dry_run: dryRun}) {
+    return {count: await weir.removeEvents(topic, {offset, partition, key, dryRun})};
   },
 
   async get({path}) {
@@ -93,15 +121,37 @@ const commands = {
     return {lines: typeof body === "string" ? body.trimEnd().split("\n").length : 1};
   },
 
-  async read({topic, until}) {
-    const [control, texts] = [new AbortController(), []];
-    const onNotice = ({kind}) => {
-      if (kind === "gap") texts.push("gap");
+  async read({topic, from = "earliest", until, keys: key, headers, as_page: isPage}) {
+    if (isPage) return summaryOf((await weir.read(topic, {key, headers})).events);
+    const [control, events] = [new AbortController(), []];
+    const onNotice = ({kind, detail}) => {
+      if (kind === "gap") throw new WeirError("gap", detail);
       if (kind === "caught-up" && until === undefined) control.abort();
     };
-    const options = {from: "earliest", until, onNotice, signal: control.signal};
-    for await (const {text} of weir.subscribe(topic, options)) texts.push(text);
-    return {texts};
+    const options = {from, until, key, headers, onNotice, signal: control.signal};
+    for await (const event of weir.subscribe(topic, options)) events.push(event);
+    return summaryOf(events);
+  },
+
+  async table({topic}) {
+    const [changes, live] = [queue(), queue()];
+    const textsOf = ({key, previous, event}) => [key, previous?.text ?? "none", event?.text ?? "none"];
+    const table = weir.table(topic, {onChange: (some) => changes.put(some.map(textsOf)), onLive: live.put});
+    watched = {table, changes, live};
+    await table.ready();
+  },
+
+  changes: async () => ({changes: await watched.changes.take()}),
+  live: async () => ({live: await watched.live.take()}),
+  row: ({topic, key}) => ({text: watched.table.get(topic, key)?.text ?? "none"}),
+
+  rows() {
+    return {rows: Array.from(watched.table, ({key = "", text}) => `${key}=${text}`).sort(), live: watched.table.isLive};
+  },
+
+  close_table() {
+    watched.table.close();
+    return watched.table.closed;
   },
 
   async state({topic}) {
@@ -113,12 +163,11 @@ const commands = {
 
   subscribe({topic, from = "earliest"}) {
     const control = new AbortController();
-    const heard = new TransformStream({}, {}, {highWaterMark: Infinity});
-    const writer = heard.writable.getWriter();
+    const heard = queue();
     const onNotice = ({kind, detail, cause}) => {
-      if (kind === "removed") writer.write({removed: cause});
-      if (kind === "gap") writer.write({gap: detail});
-      if (kind === "resumed") writer.write({resumed: true});
+      if (kind === "removed") heard.put({removed: cause});
+      if (kind === "gap") heard.put({gap: detail});
+      if (kind === "resumed") heard.put({resumed: true});
     };
     const events = weir.subscribe(topic, {from, onNotice, signal: control.signal});
     const read = async () => {
@@ -126,34 +175,57 @@ const commands = {
         const {text, data, trace, offset, last = false, ttl, batch} = event;
         const marks = {last, ttl_ms: ttl, batch: batch && [batch.index, batch.size]};
         const bytes = Buffer.from(text ?? data).toString("base64");
-        writer.write({bytes, trace: Object.entries(trace), offset, ...marks});
+        heard.put({bytes, trace: Object.entries(trace), offset, ...marks});
       }
-      writer.write({finished: true});
+      heard.put({finished: true});
     };
-    read().catch((error) => writer.write(failure(error)));
-    subscription = {control, events, reader: heard.readable.getReader()};
+    read().catch((error) => heard.put(failure(error)));
+    subscription = {control, events, heard};
   },
 
   async subscribed() {
     await subscription.events.subscribed();
   },
 
-  async next() {
-    return (await subscription.reader.read()).value;
+  next: () => subscription.heard.take(),
+  create_group: ({topic, from, order}) => group.create(topic, {from, order}),
+  set_order: ({order = null, lanes}) => group.setOrder(order, {lanes}),
+  set_dead_letters: ({deliveries, to}) => group.setDeadLetters(deliveries, to),
+  seek: async ({to, offset, of}) => ({cursor: await (to ? group.seek(to) : group.seekTo(offset, of))}),
+  info: () => group.info(),
+
+  async replay({from, until, of: topic, key, reason, dry_run: dryRun}) {
+    const {matched, replayed, duplicates} = await group.replay({from, until, topic, key, reason, dryRun});
+    return {totals: [matched, replayed, duplicates]};
   },
 
-  async work({topic}) {
+  async claim({topic, max, lease_ms: lease = 3_600_000, wait_ms: wait, order, lanes}) {
+    const claim = await group.claim(topic, {max, lease, wait, order, lanes});
+    if (claim) claims.push(claim);
+    return {...summaryOf(claim?.events ?? []), deliveries: claim?.deliveries};
+  },
+
+  async commit({claim = -1, through, results: topic, text}) {
+    const held = claims.at(claim);
+    await held.commit(text ? [{topic, ...eventOf({text})}] : [], {through: held.events[through]?.cursor});
+  },
+
+  nack: ({claim = -1, delay_ms: delay, reason, uncounted}) => claims.at(claim).nack({delay, reason, count: !uncounted}),
+  renew: ({claim = -1}) => claims.at(claim).renew(3_600_000),
+
+  async work({topic, max = 1, results}) {
     const control = new AbortController();
     const [handled, gaps] = [[], []];
-    const handler = (events) => {
+    const handler = (events, tx) => {
       for (const {data} of events) {
         handled.push(data);
         if (data.startsWith("stop")) control.abort();
         if (data === "fail" || data === "stop and give up") throw new Error("it fails as it was told");
+        if (results) tx.publish(results, data, {contentType: "text/plain"});
       }
     };
     const onError = (error) => error.code === "gap" && gaps.push(error.detail);
-    await weir.group(topic).run(topic, handler, {max: 1, delay: 10, signal: control.signal, onError});
+    await group.run(topic, handler, {max, delay: 10, signal: control.signal, onError});
     return {handled, gaps};
   },
 };

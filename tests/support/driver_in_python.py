@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Lets client_behaviour_test.py use the Python client: `driver_in_python.py [asyncio]`. driver_in_javascript.mjs and
-driver_in_cpp.cpp do the same. Each line of the input is a command in JSON, with `do` and `topic`. Each gets a line with
-its result, or with `error`, `status`, `reason` and `detail`.
+driver_in_cpp.cpp do the same. Each line of the input is a command in JSON, with `do`, `topic` and `group`. Each gets
+a line with its result, or with `error`, `status`, `reason` and `detail`.
 
     connect           server, timeout_ms, and token, token_file or token_callback (a file that a callback reads)
                       with token_retry_ms, and `failing_calls`: how many of its first calls throw
@@ -17,19 +17,37 @@ its result, or with `error`, `status`, `reason` and `detail`.
     queue             events -> outcomes. Only in C++: each event is a batch of a BatchPublisher.
     empty_batch       expect -> count
     cancel            id -> cancelled
-    get_key           key -> bytes
+    get_key           key, linear -> bytes, topic, offset; or absent
+    delete_key        key, id -> offset, duplicate
+    remove            offset, partition, key, dry_run -> count
     get               path -> lines, how many the body has
-    read              until -> texts and "gap", from the earliest event; without `until`, until it has caught up
+    read              from, until, and a filter: keys, headers (a list for each name) -> texts, offsets, cursors.
+                      Without `until`, it reads until it has caught up; with as_page, one page. A tombstone's text is
+                      "deleted KEY".
+    table             opens a table, and waits until it is loaded. Not in C++, like the next four.
+    changes, live     -> the next call of that callback; a change is [key, text before, text after], each maybe "none"
+    rows              -> rows, as sorted KEY=TEXT, and live
+    row               key -> text
+    close_table
     state             -> texts, of a table where the client has tables
     subscribe         from
     subscribed        waits until the broker has the subscription
     next              -> bytes, trace, offset, last, ttl_ms and batch (index, size); or gap (its detail), removed (the
                       cause), resumed or finished
-    work              -> handled, gaps. Works on one event at a time in the group `topic`. The text of an event may tell
-                      the handler to "fail", to "stop" the worker, or to "stop and give up".
+    create_group      from, order
+    set_order         order, lanes
+    set_dead_letters  deliveries, to
+    seek              to; or offset, of (its topic) -> cursor
+    info              -> as GET /v1/groups/{group}
+    replay            from, until, of (a topic), key, reason, dry_run -> totals: matched, replayed, duplicates
+    claim             max, lease_ms, wait_ms, order, lanes -> as `read`, and deliveries
+    commit            claim (its number; default: the last), through (an event's number), a text for the topic `results`
+    nack, renew       claim; a nack also delay_ms, reason, uncounted
+    work              max, results (a topic for copies) -> handled, gaps. The text of an event may tell the handler to
+                      "fail", to "stop" the worker, or to "stop and give up".
 
-An event has id, key, headers, content_type, last, replace, ttl_ms, delay_ms, and one of: text or bytes (base64),
-repeated `times` times; json; unfit, which is {"order": {"tags": [0, X]}} with a "set" or "nan" as X.
+An event has id, key, headers, content_type, last, replace, tombstone, ttl_ms, delay_ms, and one of: text or bytes
+(base64), repeated `times` times; json; unfit, which is {"order": {"tags": [0, X]}} with a "set" or "nan" as X.
 """
 
 import asyncio
@@ -66,14 +84,31 @@ async def within(batch, work):
             await work()
 
 
+def among(command, *names, **renamed):
+    """The members of a command as arguments; `renamed` maps an argument to its member."""
+    members = dict(zip(names, names)) | renamed
+    return {argument: command[member] for argument, member in members.items() if member in command}
+
+
+def summary_of(events):
+    texts = [f"deleted {event.key or ''}" if event.tombstone else event.raw.decode() for event in events]
+    return {
+        "texts": texts,
+        "offsets": [event.offset for event in events],
+        "cursors": [event.cursor for event in events],
+    }
+
+
 def arguments_of(event):
-    if "unfit" in event:
+    if event.keys().isdisjoint(("unfit", "json", "text", "bytes")):
+        data = None
+    elif "unfit" in event:
         data = {"order": {"tags": [0, {"set": {1}, "nan": float("nan")}[event["unfit"]]]}}
     elif "json" in event:
         data = event["json"]
     else:
         data = (event["text"] if "text" in event else base64.b64decode(event["bytes"])) * event.get("times", 1)
-    given = {name: event[name] for name in ("id", "key", "headers", "content_type", "last", "replace") if name in event}
+    given = among(event, "id", "key", "headers", "content_type", "last", "replace", "tombstone")
     seconds = {name: event[f"{name}_ms"] / 1000 for name in ("ttl", "delay") if f"{name}_ms" in event}
     return {"data": data, **given, **seconds}
 
@@ -110,6 +145,7 @@ class Commands:
             timeout=command["timeout_ms"] / 1000,
             token_retry=command.get("token_retry_ms", 60_000) / 1000,
         )
+        self.group, self.claims, self.loops = self.client.group(command.get("group", "g")), [], []
 
     async def callbacks(self, _):
         return {"count": self.calls}
@@ -164,23 +200,64 @@ class Commands:
         return {"cancelled": await done(self.client.cancel(command["topic"], command["id"]))}
 
     async def get_key(self, command):
-        event = await done(self.client.get_key(command["topic"], command["key"]))
-        return {"bytes": base64.b64encode(event.raw if event else b"").decode()}
+        event = await done(self.client.get_key(command["topic"], command["key"], **among(command, "linear")))
+        return {**result_of(event), "topic": event.topic} if event else {"absent": True}
+
+    async def delete_key(self, command):
+        stored = await done(self.client.delete_key(command["topic"], command["key"], **among(command, "id")))
+        return {"offset": stored.offset, "duplicate": stored.duplicate}
+
+    async def remove(self, command):
+        selector = among(command, "offset", "partition", "key", "dry_run")
+        return {"count": await done(self.client.remove_events(command["topic"], **selector))}
 
     async def get(self, command):
         return {"lines": len((await done(self.client.request("GET", command["path"]))).body.splitlines())}
 
     async def read(self, command):
-        subscription = self.client.subscribe(command["topic"], from_="earliest", until=command.get("until"))
-        notices, texts = subscription.notices(), []
+        options = among(command, "until", "headers", key="keys")
+        if "as_page" in command:
+            return summary_of((await done(self.client.read(command["topic"], **options))).events)
+        subscription = self.client.subscribe(command["topic"], from_=command.get("from", "earliest"), **options)
+        notices, events = subscription.notices(), []
         while notice := await following(notices):
             if isinstance(notice, weir.Event):
-                texts.append(notice.data)
+                events.append(notice)
             elif isinstance(notice, weir.Gap):
-                texts.append("gap")
+                return {"error": "gap"}
             elif isinstance(notice, weir.CaughtUp) and "until" not in command:
                 subscription.close()
-        return {"texts": texts}
+        return summary_of(events)
+
+    async def table(self, command):
+        def on_change(some):
+            texts = [[one.key, *(side.data if side else "none" for side in (one.previous, one.event))] for one in some]
+            later(changes.put_nowait, texts)
+
+        later = asyncio.get_running_loop().call_soon_threadsafe
+        self.heard = changes, live = asyncio.Queue(), asyncio.Queue()
+        self.watched = self.client.table(
+            command["topic"], on_change=on_change, on_live=lambda is_live: later(live.put_nowait, is_live)
+        )
+        await (self.watched.__aenter__() if IS_ASYNC else done(self.watched.__enter__()))
+
+    async def changes(self, _):
+        return {"changes": await self.heard[0].get()}
+
+    async def live(self, _):
+        return {"live": await self.heard[1].get()}
+
+    async def rows(self, _):
+        rows = sorted(f"{key}={event.data}" for (_, key), event in self.watched.items())
+        return {"rows": rows, "live": self.watched.is_live}
+
+    async def row(self, command):
+        event = self.watched.get((command["topic"], command["key"]))
+        return {"text": event.data if event else "none"}
+
+    async def close_table(self, _):
+        self.watched.close()
+        await done(self.watched.wait())
 
     async def state(self, command):
         texts = []
@@ -212,6 +289,52 @@ class Commands:
                 case weir.Resumed():
                     return {"resumed": True}
 
+    async def create_group(self, command):
+        await done(self.group.create(command["topic"], **among(command, "order", from_="from")))
+
+    async def set_order(self, command):
+        await done(self.group.set_order(command.get("order"), command.get("lanes")))
+
+    async def set_dead_letters(self, command):
+        await done(self.group.set_dead_letters(command["deliveries"], command["to"]))
+
+    async def seek(self, command):
+        if "to" in command:
+            return {"cursor": await done(self.group.seek(command["to"]))}
+        return {"cursor": await done(self.group.seek_to(command["offset"], command.get("of")))}
+
+    async def info(self, _):
+        return await done(self.group.info())
+
+    async def replay(self, command):
+        selection = among(command, "until", "key", "reason", "dry_run", start="from", topic="of")
+        totals = await done(self.group.replay(**selection))
+        return {"totals": [totals.matched, totals.replayed, totals.duplicates]}
+
+    async def claim(self, command):
+        times = {"lease": command.get("lease_ms", 3_600_000) / 1000, "wait": command.get("wait_ms", 0) / 1000}
+        options = among(command, "max", "order", "lanes")
+        self.loops.append(self.group.claims(command["topic"], renew_for=0, **times, **options))
+        if (claim := await following(self.loops[-1])) is None:
+            return summary_of([])
+        self.claims.append(claim)
+        return {**summary_of(claim.events), "deliveries": claim.deliveries}
+
+    async def commit(self, command):
+        async def add_result():
+            batch.publish(command["results"], command["text"])
+
+        claim = self.claims[command.get("claim", -1)]
+        through = claim.events[command["through"]] if "through" in command else None
+        await (within(batch := claim.batch(through), add_result) if "text" in command else done(claim.commit(through)))
+
+    async def nack(self, command):
+        delay, reason = command.get("delay_ms", 0) / 1000, command.get("reason", "")
+        await done(self.claims[command.get("claim", -1)].nack(delay, reason, count="uncounted" not in command))
+
+    async def renew(self, command):
+        await done(self.claims[command.get("claim", -1)].renew(3600))
+
     async def work(self, command):
         handled, gaps = [], []
 
@@ -222,12 +345,15 @@ class Commands:
                     await done(self.client.close())
                 if event.data in ("fail", "stop and give up"):
                     raise ArithmeticError("it fails as it was told")
+                if "results" in command:
+                    batch.publish(command["results"], event.data)
 
-        group = self.client.group(command["topic"])
-        claims = group.claims(command["topic"], max=1, delay=0.01, on_gap=lambda gap: gaps.append(gap.detail))
+        claims = self.group.claims(
+            command["topic"], max=command.get("max", 1), delay=0.01, on_gap=lambda gap: gaps.append(gap.detail)
+        )
         while (claim := await following(claims)) is not None:
             try:
-                await within(claim.batch(), handle)
+                await within(batch := claim.batch(), handle)
             except ArithmeticError:
                 continue
         return {"handled": handled, "gaps": gaps}

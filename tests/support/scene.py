@@ -1,21 +1,24 @@
 """Plays a rule of client_behaviour.toml with one client."""
 
 import base64
+import contextlib
 import itertools
 import json
 import re
 import signal
+import socket
 import string
 import time
 from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
 
 import jwt
-from cluster import LOOPBACK, TIME_FACTOR, wait_until
+from cluster import LOOPBACK, TIME_FACTOR, Cluster, wait_until
 from forgetting import wait_until_forgotten
 from secrets_in_output import new_secret
 from stream_cutter import PLACES, WAYS, Cut, Cutter
 
-from faulty_server import FaultyServer  # noqa: E402  (the path comes first)
+from faulty_server import FaultyServer, one_after_the_other  # noqa: E402  (the path comes first)
 
 BOUND_S = 20
 # Encoding 65,537 events takes a client seconds of processor time, and far longer on a busy machine.
@@ -23,7 +26,7 @@ BULK_BOUND_S = 120
 # Longer than the 6 s for which a client's first try may be silent.
 SLOW_S = 6.5
 # The members of a result that a step describes with a regular expression.
-PATTERNS = ("error", "detail", "gap", "gaps", "dead-letter-reason")
+PATTERNS = ("error", "detail", "gap", "gaps", "cursor", "dead-letter-reason")
 
 
 def has(result, wanted, name=""):
@@ -115,23 +118,79 @@ class Proxy(FaultyServer):
         call.answer(response.status, body, **headers)
 
 
+class Link(FaultyServer):
+    """Passes on the streams of a broker, each up to `bytes_max`."""
+
+    def __init__(self, broker, bytes_max):
+        super().__init__(self.pass_on)
+        self.broker, self.bytes_max = broker, bytes_max
+
+    def lead_to(self, broker):
+        """Cuts all connections. New ones lead to `broker`, or nowhere."""
+        self.broker = broker
+        for connection in self.sockets.copy():
+            with contextlib.suppress(OSError):
+                connection.shutdown(socket.SHUT_RDWR)
+
+    def pass_on(self, call):
+        call.lose_answer()
+        if not (broker := self.broker):
+            return
+        with call.broker(broker.http_port) as response:
+            if response.status != 200:
+                call.answer(response.status, json.load(response), connection="close")
+                return
+            call.begin_stream(weir_cursor=response.headers["Weir-Cursor"])
+            left = self.bytes_max
+            while left > 0 and (piece := response.read1(min(left, 65536))):
+                call.send_piece(piece)
+                left -= len(piece)
+
+
+def line_of(brief):
+    """A line of a stream: "caught-up", "gap", or an event with the position `at` and members of its own."""
+    if brief == "caught-up":
+        return {"control": brief, "cursor": "eaaaaaaaa.9"}
+    if brief == "gap":
+        return {"control": brief, "missing": {"from_position": 2, "to_position": 2}, "resume": "eaaaaaaaa.2"}
+    place = {"topic": "a", "offset": brief["at"], "position": brief["at"], "cursor": f"eaaaaaaaa.{brief['at']}"}
+    payload = {"content_type": "text/plain", "data_base64": base64.b64encode(brief.get("text", "x").encode()).decode()}
+    return place | {"id": None, "time": "2026-12-19T18:41:57.197Z"} | payload | brief
+
+
+def scripted(response):
+    """The behaviour of a FaultyServer: "lose", a list of lines for a stream that stays open, or a body."""
+
+    def behave(call):
+        if response == "lose":
+            call.lose_answer()
+        elif isinstance(response, list):
+            call.begin_stream()
+            call.send_piece("".join(json.dumps(line_of(brief)) + "\n" for brief in response).encode())
+            call.hang(BOUND_S * TIME_FACTOR)
+        else:
+            call.answer(response.get("status", 200), response)
+
+    return behave
+
+
 class Scene:
     """The steps that are carried out beside the client."""
 
     proxy_class = Proxy
 
     def __init__(self, test, name):
-        self.test, self.name = test, name
+        self.test, self.name, self.topic = test, name, name
         self.cluster, self.driver = test.cluster, test.driver
         self.broker = self.cluster.brokers[0]
         self.file = self.cluster.folder / f"{name}.token"
-        self.tokens, self.jwts = [], []
+        self.tokens, self.jwts, self.mark = [], [], ""
         self.connect()
 
     def run(self, step):
         names = {"name": self.name, "file": self.file, "nobody": f"{LOOPBACK}:{self.test.unused_port}"}
-        names["broker"] = self.broker.http_address
-        step = json.loads(string.Template(json.dumps(step)).substitute(names))
+        names |= {"broker": self.broker.http_address, "topic": self.topic, "mark": self.mark}
+        step = json.loads(string.Template(json.dumps(step)).substitute(names).replace('"null"', "null"))
         verb, wanted = step.pop("do"), step.pop("gives", {})
         if verb == "until":
             wait_until(lambda: has(self.http(**step), wanted), BOUND_S, lambda: f"{wanted}: {self.http(**step)}", 0.02)
@@ -141,7 +200,7 @@ class Scene:
         self.test.assertEqual("error" in result, "error" in wanted, f"{verb} {step} gives {str(result)[:500]}")
 
     def command(self, verb, in_background=False, **arguments):
-        self.driver.send({"do": verb, "topic": self.name, **arguments})
+        self.driver.send({"do": verb, "topic": self.topic, "group": self.name, **arguments})
         return None if in_background else self.result(BULK_BOUND_S if "times" in arguments else BOUND_S)
 
     def result(self, bound_s=BOUND_S):
@@ -161,6 +220,86 @@ class Scene:
         self.server = self.test.enterContext(self.proxy_class(self.broker, faults, always, path))
         return self.connect(self.server.url + path if path else self.server.address, **options)
 
+    def use_topic(self, name):
+        """Makes it $topic, which is that of all further commands."""
+        self.topic = name
+
+    def script(self, responses):
+        """Replaces the client by one whose requests get these responses in turn; further ones get the last."""
+        self.server = self.test.enterContext(FaultyServer(one_after_the_other(*map(scripted, responses))))
+        return self.connect(self.server.address)
+
+    def asked(self, parameter):
+        """The `values` of a parameter in the requests so far."""
+        queries = [parse_qs(urlsplit(call.path).query) for call in self.server.asked()]
+        return {"values": [query.get(parameter, ["none"])[0] for query in queries]}
+
+    def link(self, bytes_max=2**40):
+        """Replaces the client by one that reads through a Link."""
+        self.server = self.test.enterContext(Link(self.broker, bytes_max))
+        return self.connect(self.server.address)
+
+    def cut_link(self):
+        self.server.lead_to(None)
+
+    def mend_link(self):
+        self.server.lead_to(self.broker)
+
+    def replace_cluster(self):
+        """Further steps go to a new cluster that knows the same token. So does the link, once it is mended."""
+        cluster = self.test.enterContext(Cluster(1, start=False))
+        cluster["n1"].give_secrets({"--admin-token-file": self.broker.client.token})
+        cluster.show_token(self.broker.client.token)
+        cluster.start_all()
+        self.broker = cluster.wait_for_leader()
+
+    def put(self, rows, topic=None, times=1):
+        """Publishes without the client. A row is KEY=TEXT, or KEY for a tombstone; {n} counts the `times`."""
+        publish = []
+        for key, is_set, text in (row.format(n=n).partition("=") for n in range(times) for row in rows):
+            value = {"data": text, "content_type": "text/plain"} if is_set else {"tombstone": True}
+            publish.append({"topic": topic or self.topic, **({"key": key} if key else {}), **value})
+        return self.http("/v1/batch", "POST", {"publish": publish})
+
+    def set_mark(self):
+        """Makes the cursor of the latest event $mark."""
+        self.mark = self.broker.client.get(f"/v1/events/{self.topic}?from=latest&limit=1").headers["weir-cursor"]
+
+    def purge_until(self, step):
+        """Purges until the result of the client's command has what it `gives`."""
+        step = dict(step)
+        verb, wanted = step.pop("do"), step.pop("gives")
+
+        def is_purged():
+            self.http("/v1/cluster/purge", "POST")
+            return has(self.command(verb, **step) if verb != "http" else self.http(**step), wanted)
+
+        wait_until(is_purged, 3 * BOUND_S, f"a purge after which {verb} gives {wanted}", 0.1)
+
+    def filter(self, **terms):
+        """Reads a page and a subscription, which must agree."""
+        page, stream = (self.command("read", **terms, **way) for way in ({"as_page": True}, {"until": "latest"}))
+        self.test.assertEqual(*([result.get("texts"), result.get("error")] for result in (page, stream)))
+        return page
+
+    def fail_claims(self, reason):
+        """Gives back one event after the other, until all are dead letters."""
+
+        def are_dead():
+            for text in self.command("claim", max=1)["texts"]:
+                self.run({"do": "nack", "reason": reason.format(text=text)})
+            return self.command("info")["unfinished"] == 0
+
+        wait_until(are_dead, BOUND_S, "all events are dead letters", 0.02)
+
+    def resume_everywhere(self, **options):
+        """Reads, and then again after each of the cursors."""
+        whole = self.command("read", **options)
+        for count, cursor in enumerate(whole["cursors"], 1):
+            rest = self.command("read", **options | {"from": f"after:{cursor}"})
+            self.test.assertEqual(rest["texts"], whole["texts"][count:])
+        return whole
+
     def requests(self):
         """How many requests the proxy has got, and on which connections, numbered by their first use."""
         distinct = list(dict.fromkeys(self.server.connections))
@@ -178,6 +317,9 @@ class Scene:
 
     def fewer_requests(self, than):
         self.test.assertLess(len(self.server.connections), than)
+
+    def more_requests(self, than):
+        self.test.assertGreater(len(self.server.asked()), than)
 
     def cut_everywhere(self, command, each_gives, end, ways=WAYS, closes=False):
         """Carries out the command once for each place and way in which its stream can be cut. `end` is in the message
@@ -203,10 +345,11 @@ class Scene:
     def forgotten(self):
         wait_until_forgotten(self.broker, self.name)
 
-    def stored(self, texts):
-        response = self.broker.client.get(f"/v1/events/{self.name}?data=base64")
+    def stored(self, texts, topic=None, in_any_order=False):
+        response = self.broker.client.get(f"/v1/events/{topic or self.name}?data=base64")
         events = [] if response.status == 404 else response.lines()
-        self.test.assertEqual([base64.b64decode(event["data_base64"]).decode() for event in events], texts)
+        found = [base64.b64decode(event["data_base64"]).decode() for event in events]
+        (self.test.assertCountEqual if in_any_order else self.test.assertEqual)(found, texts)
 
     def new_token(self, allow="admin"):
         """Creates a token and puts it into $file."""

@@ -34,9 +34,13 @@ NOT_FOR_BATCH_PUBLISHER = {
     "a request gets a 401": "that ends its connection, so only events with ids are retried: cpp_publisher_test.py",
     "a delayed event has `replace`": "it refuses delays",
 }
+# These run again with the transports that JavaScript does not choose by itself in Node.
+TRANSPORT_AREAS = ("filters", "keys")
 
 
 def applies(rule, client):
+    if client == "js-other":
+        return rule["area"] in TRANSPORT_AREAS
     if client == "queue":
         publishes = any(step["do"] in ("publish", "publish_all") for step in rule["steps"])
         if rule["area"] not in PUBLISHING_AREAS or not publishes or rule["when"] in NOT_FOR_BATCH_PUBLISHER:
@@ -46,7 +50,8 @@ def applies(rule, client):
 
 def commands():
     found = drivers()
-    return found | {"queue": (*found["cpp"], "queue")}
+    other = {"js-other": (*found["js"], "other")} if "js" in found else {}
+    return found | other | {"queue": (*found["cpp"], "queue")}
 
 
 def scene_for(client, test, name):
@@ -67,7 +72,7 @@ class Rules:
 
     @classmethod
     def setUpClass(cls):
-        if cls.client == "js":
+        if cls.client.startswith("js"):
             skips.node(cls.__name__)
         cls.cluster = cls.enterClassContext(Cluster(1, start=False))
         cls.cluster["n1"].extra += ["--expire-remember", "1s"]
@@ -95,6 +100,10 @@ class CppBatchPublisher(Rules, unittest.TestCase):
 
 class JavaScript(Rules, unittest.TestCase):
     client = "js"
+
+
+class JavaScriptByOtherTransports(Rules, unittest.TestCase):
+    client = "js-other"
 
 
 class Python(Rules, unittest.TestCase):
