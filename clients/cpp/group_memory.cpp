@@ -25,6 +25,12 @@ void GroupMemory::note_joined(std::string_view group, Shape shape) {
   entry(group).shape = std::move(shape);
 }
 
+void GroupMemory::note_order(std::string_view group, Order order, std::uint64_t lanes) {
+  Shape& shape = entry(group).shape;
+  shape.order = order;
+  shape.lanes = lanes;
+}
+
 void GroupMemory::forget(std::string_view group) {
   groups_.erase(std::string(group));
 }

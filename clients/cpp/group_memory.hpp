@@ -23,6 +23,8 @@ class GroupMemory {
   /// True if a broker has confirmed that the group has this shape. A claim then does not create it again.
   [[nodiscard]] bool has_joined(std::string_view group, const Shape& shape) const;
   void note_joined(std::string_view group, Shape shape);
+  /// The order of a group that it may have joined has changed.
+  void note_order(std::string_view group, Order order, std::uint64_t lanes);
   void forget(std::string_view group);
 
   /// The id for the group's next claim. It stays until `note_leased`, so that a later claim picks up a lease whose

@@ -208,7 +208,9 @@ Result<GroupAnswer> change_group(Client& client, std::string_view group, const G
     body["order"] = order_name(*change.order);
   }
   if (change.lanes != 0) { body["lanes"] = change.lanes; }
-  return answer_of(client.ask_twice(json_request("PUT", target_of(group), boost::json::serialize(body))));
+  auto changed = answer_of(client.ask_twice(json_request("PUT", target_of(group), boost::json::serialize(body))));
+  if (changed && change.order) { client.group_memory().note_order(group, *change.order, change.lanes); }
+  return changed;
 }
 
 Result<GroupAnswer> remove_group(Client& client, std::string_view group) {
