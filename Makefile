@@ -16,10 +16,11 @@ DISK_SEEDS ?= 50
 SWEEP_SEEDS ?= 1-1000
 # make s3: the real servers to test against.
 S3_SERVERS ?= garage seaweedfs
-# make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`.
+# make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`,
+# or several, with colons between them and the newest last.
 RELEASE ?= a34a051
 ifdef WEIR_RELEASED_BINARY
-export override WEIR_RELEASED_BINARY := $(abspath $(WEIR_RELEASED_BINARY))
+export override WEIR_RELEASED_BINARY := $(subst $(empty) $(empty),:,$(abspath $(subst :, ,$(WEIR_RELEASED_BINARY))))
 endif
 # Brokers keep their data there, and claim no durability in memory. Debian 13 has /tmp in memory.
 ifeq ($(shell stat -f -c %T "$${TMPDIR:-/tmp}"),tmpfs)
@@ -139,7 +140,7 @@ sweep: tools build ## fail or kill at one file-system call for each seed: make s
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 \
 	  python3 tests/cluster/disks/fault_sweep.py --seeds $(SWEEP_SEEDS) --jobs $$((3 * $(TEST_JOBS)))
 
-upgrade: tools-test build ## build the last release from git, and upgrade its clusters under load: make upgrade RELEASE=92a7117
+upgrade: tools-test build ## build the last release from git, and upgrade its clusters under load: make upgrade RELEASE=COMMIT
 	@binary=$${WEIR_RELEASED_BINARY:-$$(.ci/released $(RELEASE))}; \
 	  WEIR_RELEASED_BINARY=$$binary ctest --preset release -L upgrade -j $(TEST_JOBS) --no-tests=error --output-junit upgrade.xml \
 	  || { .ci/failures $(release)/upgrade.xml; exit 1; }

@@ -38,7 +38,6 @@ std::expected<StateFile, Error> open_state(const std::string& generation, const 
 }
 
 std::expected<void, Error> expect_segments(const std::string& generation, const std::vector<SegmentRecord>& records) {
-  if (auto taken = take_over_version_1(generation, records); !taken) { return taken; }
   for (const SegmentRecord& record : records) {
     if (auto there = expect_file(generation + "/" + segment_file_name(record)); !there) { return there; }
   }

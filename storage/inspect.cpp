@@ -57,13 +57,6 @@ std::expected<StateRows, Error> read_state(const std::string& generation) {
   return StateRows{std::move(*identity), *hard_state, std::move(*segments)};
 }
 
-/// Version 1 had another name for its only segment.
-std::string path_of(const std::string& generation, const SegmentRecord& record) {
-  const std::string path = generation + "/" + segment_file_name(record);
-  const std::string old_path = generation + "/" + segment_file_name_of_version_1(record.first_index);
-  return access(path.c_str(), F_OK) != 0 && access(old_path.c_str(), F_OK) == 0 ? old_path : path;
-}
-
 /// Opens the folder. Its lock keeps nodes out meanwhile.
 std::expected<DataFolder, Error> open_folder(const std::string& folder) {
   // DataFolder::open would create a missing folder.
@@ -240,7 +233,7 @@ Done check_generation(const std::string& generation, const LinePrinter& print) {
   describe_state(*state, print);
   std::optional<Error> first_damage;
   for (const SegmentRecord& record : state->segments) {
-    const std::string path = path_of(generation, record);
+    const std::string path = generation + "/" + segment_file_name(record);
     const std::string name = path.substr(generation.size() + 1);
     const auto counts = walk_segment(path, nullptr);
     if (counts) {
@@ -258,10 +251,6 @@ Done check_generation(const std::string& generation, const LinePrinter& print) {
     first_damage = std::move(packs.error());
   }
   if (first_damage) { return std::unexpected(std::move(*first_damage)); }
-  if (access((generation + "/" + segment_file_name(state->segments.front())).c_str(), F_OK) != 0) {
-    print("a folder of version 1: the next start converts it");
-    return {};
-  }
   const auto log = recover_log(generation, state->segments, Seals::unused);
   if (!log) { return std::unexpected(log.error()); }
   std::string line = "the log  entries " + text_of(state->segments.front().first_index) + ".." +
@@ -354,7 +343,7 @@ std::expected<void, Error> dump_folder(const std::string& folder, const LinePrin
   if (!state) { return std::unexpected(state.error()); }
   describe_state(*state, print);
   for (const SegmentRecord& record : state->segments) {
-    const std::string path = path_of(generation, record);
+    const std::string path = generation + "/" + segment_file_name(record);
     print(path.substr(generation.size() + 1));
     if (auto walked = walk_segment(path, print); !walked) { return std::unexpected(std::move(walked.error())); }
   }

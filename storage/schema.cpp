@@ -20,7 +20,6 @@ constexpr std::size_t kIdentityFixedSize = 26;
 constexpr std::size_t kSegmentListFixedSize = 24;
 constexpr std::size_t kSegmentRecordSize = 16;
 constexpr std::size_t kSegmentHeadSize = 56;
-constexpr std::size_t kSegmentHeadSizeOfVersion1 = 48;
 constexpr std::size_t kSegmentHeadSizeRewritten = 80;
 constexpr std::uint16_t kRewrittenVersion = 3;
 constexpr std::size_t kNameSizeMax = 255;
@@ -147,10 +146,6 @@ std::string segment_file_name(const SegmentRecord& record) {
   return "segment-" + digits_of(record.first_index) + "-" + values::hex(record.segment_id) + ".mdb";
 }
 
-std::string segment_file_name_of_version_1(raft::Index first_index) {
-  return "segment-" + digits_of(first_index) + ".mdb";
-}
-
 std::string encode_segment_head(const SegmentHead& head) {
   std::string out(head.rewritten ? kSegmentHeadSizeRewritten : kSegmentHeadSize, '\0');
   store(out.data() + 16, head.segment_id);
@@ -168,16 +163,14 @@ std::string encode_segment_head(const SegmentHead& head) {
 }
 
 std::expected<SegmentHead, Error> decode_segment_head(std::string_view value) {
-  if (auto ok = check_prefix(value, Magic::segment_head, kSegmentHeadSizeOfVersion1, "the segment's head"); !ok) {
+  if (auto ok = check_prefix(value, Magic::segment_head, kSegmentHeadSize, "the segment's head"); !ok) {
     return std::unexpected(std::move(ok.error()));
   }
   const auto version = load<std::uint16_t>(value.data() + kVersionOffset);
-  const std::size_t size = version == 1                   ? kSegmentHeadSizeOfVersion1
-                           : version == kRewrittenVersion ? kSegmentHeadSizeRewritten
-                                                          : kSegmentHeadSize;
+  const std::size_t size = version == kRewrittenVersion ? kSegmentHeadSizeRewritten : kSegmentHeadSize;
   if (value.size() != size) { return damaged("the segment's head has a wrong size"); }
   SegmentHead head{load_u64(value, 16), raft::Index{load_u64(value, 24)}, load_u64(value, 32), load_u64(value, 40),
-                   raft::Term{version == 1 ? 0 : load_u64(value, 48)}};
+                   raft::Term{load_u64(value, 48)}};
   if (version == kRewrittenVersion) {
     head.rewritten = RewrittenEnd{.last_index = raft::Index{load_u64(value, 56)},
                                   .chain = {.sequence = load_u64(value, 72), .checksum = load_u64(value, 64)}};

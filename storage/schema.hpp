@@ -19,9 +19,8 @@
 
 namespace weir::storage {
 
-/// The version of everything in a data folder. Older builds refuse newer versions. Version 2: segments roll, a
-/// segment's head has the term before it, file names have the segment's id. Folders of version 1 (one segment) are
-/// taken over. Version 3: files can be rewritten; only the head of such a file has it, all other rows have 2.
+/// The version of everything in a data folder. Older builds refuse newer versions. No release has written version 1.
+/// Version 3: files can be rewritten; only the head of such a file has it, all other rows have 2.
 inline constexpr std::uint16_t kFormatVersion = 3;
 
 // --- rows of state.mdb
@@ -61,8 +60,6 @@ struct SegmentRecord {
 [[nodiscard]] std::string segment_key(raft::Index index);
 [[nodiscard]] raft::Index index_of_key(std::string_view key);
 [[nodiscard]] std::string segment_file_name(const SegmentRecord& record);
-/// The file name that version 1 gave to its only segment.
-[[nodiscard]] std::string segment_file_name_of_version_1(raft::Index first_index);
 
 /// The end of the chain of chunks, which the next chunk continues.
 struct ChainEnd {

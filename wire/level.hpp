@@ -78,6 +78,9 @@ enum class Level : std::uint16_t {
   dated_lead = 9,          ///< TimeNote::is_ahead
 };
 
+/// The lowest level at which a node serves, proposes and saves checkpoints. Below it, a node only replays the log, by
+/// the rules of each entry's own level. Every peer must know it.
+inline constexpr Level kLevelServed = Level::guarded_rows;
 /// The highest level that this build knows.
 inline constexpr Level kLevelKnown = Level::guarded_omissions;
 

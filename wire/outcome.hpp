@@ -120,7 +120,6 @@ struct Refused {
   /// Of id_reuse: what has the id is no stored event, and `offset` means nothing. Of quota: it is that of delayed
   /// events.
   bool names_no_event = false;
-  bool may_end = false;  ///< of id_claimed, for older members: the claim can end, and the event then be stored
   values::Reason reason = values::Reason::none;
   friend bool operator==(const Refused&, const Refused&) = default;
 };

@@ -52,11 +52,10 @@ struct OutcomeEncoder {
   Encoded operator()(const Refused& refused) const {
     const auto size = std::min(refused.detail.size(), kDetailBytesMax);
     const auto detail = builder.CreateString(refused.detail.data(), size);
-    return {
-        fbs::Outcome::Refused,
-        fbs::CreateRefused(builder, static_cast<fbs::RefusalKind>(refused.kind), refused.event, refused.offset.value,
-                           detail, refused.names_no_event, refused.may_end, static_cast<std::uint8_t>(refused.reason))
-            .Union()};
+    return {fbs::Outcome::Refused, fbs::CreateRefused(builder, static_cast<fbs::RefusalKind>(refused.kind),
+                                                      refused.event, refused.offset.value, detail,
+                                                      refused.names_no_event, static_cast<std::uint8_t>(refused.reason))
+                                       .Union()};
   }
   Encoded operator()(const TopicChanged& changed) const {
     std::vector<fbs::SettingInForce> settings;
@@ -160,7 +159,6 @@ Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
           .offset = Offset{table.offset()},
           .detail = std::string(detail),
           .names_no_event = table.names_no_event(),
-          .may_end = table.may_end(),
           .reason = received_reason(table.reason(), detail)};
 }
 

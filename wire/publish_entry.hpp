@@ -140,8 +140,6 @@ class PublishView {
   /// See PublishBuilder::place.
   [[nodiscard]] bool has_placed() const;
   [[nodiscard]] bool is_placed(std::uint32_t ordinal) const;
-  /// Whether an event has EventView::may_differ.
-  [[nodiscard]] bool has_differing() const;
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
   [[nodiscard]] bool is_batch() const;
   [[nodiscard]] const raft::Bytes& bytes() const;

@@ -283,10 +283,6 @@ bool PublishView::is_placed(std::uint32_t ordinal) const {
   return std::ranges::binary_search(state_->columns.placed_event, ordinal);
 }
 
-bool PublishView::has_differing() const {
-  return !state_->columns.differing_event.empty();
-}
-
 bool PublishView::every_event_has_id() const {
   const auto& id = state_->columns.id;
   if (!id.present() || id.ends.front() == 0) { return false; }

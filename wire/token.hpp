@@ -81,15 +81,6 @@ struct TokenChange {
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
 
   [[nodiscard]] bool is_revocation() const { return action >= TokenAction::revoke; }
-  /// The level from which on all members understand the change.
-  [[nodiscard]] Level level() const {
-    if (is_revocation() || std::ranges::count(grants, Verb::revoke, &Grant::verb) > 0) { return Level::revocations; }
-    if (std::ranges::count(grants, Verb::transaction, &Grant::verb) > 0) { return Level::transactions; }
-    if (rate.is_limited() || std::ranges::count(grants, Verb::publish_self, &Grant::verb) > 0) {
-      return Level::self_publish;
-    }
-    return in_url ? Level::url_tokens : Level::tokens;
-  }
 };
 
 /// Numbers are on the wire: never re-used.

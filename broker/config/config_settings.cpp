@@ -165,7 +165,8 @@ Parsed set_origins(std::vector<std::string>& field, std::string_view text) {
 Parsed set_hold_level(Config& config, std::string_view text) {
   std::uint16_t level = 0;
   const auto parsed = row::set_limit(level, text, [](std::string_view given) {
-    return values::parse_count(given, 1, static_cast<std::uint64_t>(wire::kLevelKnown));
+    return values::parse_count(given, static_cast<std::uint64_t>(wire::kLevelServed),
+                               static_cast<std::uint64_t>(wire::kLevelKnown));
   });
   if (parsed) { config.node.level_max = wire::Level{level}; }
   return parsed;
@@ -235,7 +236,7 @@ constexpr std::array kCluster = row::section(
         row::other(
             "cluster.hold_level", "hold-level",
             {.help = "Highest feature level that the cluster may reach while this node is a member",
-             .values = "`off`, or a level from `1` on",
+             .values = "`off`, or a level from `8` on",
              .advice = "Set it on one upgraded member, before you upgrade the last one, to keep the way back to the "
                        "older release open. "
                        "Features of higher levels stay unavailable until you remove it."},

@@ -5,7 +5,6 @@ import {kBroker} from "./stream.js";
 
 // A proxy may serve several clusters under the paths of one origin.
 const kKey = "weir-token" + kBroker.slice(location.origin.length);
-const kCookieMark = "weir-logged-in";
 
 export class TokenStore {
   #token = storage()?.getItem(kKey) ?? "";
@@ -44,14 +43,6 @@ export class TokenStore {
     this.keep(token);
     this.#tabs.postMessage(token);
   }
-}
-
-/** Whether the console of an older release has left its cookie in this browser. True only once. */
-export function takeCookieMark() {
-  if (!storage()) return false;
-  const isMarked = localStorage.getItem(kCookieMark) !== null;
-  localStorage.removeItem(kCookieMark);
-  return isMarked;
 }
 
 /** @param {string} token @returns {{[name: string]: string}} */

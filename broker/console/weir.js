@@ -7,7 +7,7 @@
 import {Raft} from "./raft.js";
 import {Rights} from "./rights.js";
 import {Stream, kAgentHeader, kBroker, reason} from "./stream.js";
-import {TokenStore, bearer, takeCookieMark} from "./token.js";
+import {TokenStore, bearer} from "./token.js";
 
 const kClusterEveryMs = 1000;
 /** So many of these looks in a row may be spared while the watch tells how many events there are. */
@@ -198,7 +198,6 @@ export class Weir {
 
   /** Looks at the cluster for ever. Returns after the first look. */
   async begin() {
-    if (takeCookieMark()) await this.request("DELETE", "/v1/session").catch(() => {});
     await this.#look();
     const again = async () => {
       if (!document.hidden && this.access !== "login" && !this.#isSpared()) await this.#look();

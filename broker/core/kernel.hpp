@@ -37,7 +37,6 @@ struct Kernel {
   Life& life;
   const Members& members;
   const Roster& roster;
-  const Levels& levels;
   const MemberSettings& settings;
   MemberChanges& changes;
 

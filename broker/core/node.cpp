@@ -170,7 +170,6 @@ void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone don
 }
 
 void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
-  if (auto refused = refuse_below(wire::Level::removed_events)) { return done(std::unexpected(*std::move(refused))); }
   parts_->chores.removals.plan(std::move(query), timeout_ms, std::move(done));
   settle_all();
 }
@@ -238,9 +237,6 @@ std::expected<UsagePage, wire::Refused> Node::usage(const UsageQuery& query) con
 
 void Node::is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done) {
   parts_->reads.is_spelt_with_plus(id, std::move(done));
-}
-std::optional<wire::Refused> Node::refuse_below(wire::Level needed) const {
-  return parts_->levels.refuse_below(needed);
 }
 Staleness Node::staleness() const {
   return parts_->chores.readiness.staleness();

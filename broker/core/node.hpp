@@ -132,9 +132,6 @@ class Node {
   void purge(raft::Index index, std::uint32_t timeout_ms, PurgeDone done);
 
   // --- status
-  /// Nothing if `needed` is in force here. Otherwise the refusal for a request that needs it, which names the members
-  /// that hold the cluster back.
-  [[nodiscard]] std::optional<wire::Refused> refuse_below(wire::Level needed) const;
   /// The applied state, for checkers.
   [[nodiscard]] const LocalState& state() const;
   /// For checkers, which look after every step; null until the node has a log.

@@ -41,8 +41,7 @@ void Node::tend_space() {
                                  : "the disk has no room for more events: they are refused until there is");
   }
   if (has_room || !parts_->replica.leads()) { return; }
-  const bool followers_report = parts_->state.level() >= wire::Level::packs;
-  const auto successor = followers_report ? followers.take_successor() : std::nullopt;
+  const auto successor = followers.take_successor();
   if (successor || has_changed) {
     parts_->replica.transfer_leadership(successor.value_or(raft::kNobody));
     settle_all();

@@ -29,9 +29,7 @@ std::uint64_t wall_clock_ms() {
 }
 
 void set_cluster_time(std::optional<std::uint64_t> ms) {
-  // A member of an older release states its clock even if that was never set.
-  const bool is_known = ms && *ms >= kEarliestWallMs;
-  cluster_origin_ms().store(is_known ? *ms - (SystemClock().steady_us() / 1000) : 0, std::memory_order_relaxed);
+  cluster_origin_ms().store(ms ? *ms - (SystemClock().steady_us() / 1000) : 0, std::memory_order_relaxed);
 }
 
 }  // namespace weir::broker

@@ -29,7 +29,6 @@ asio::awaitable<FoundPartitions> query_partitions(Gateway* gateway, std::vector<
     const FoundPartitions some =
         co_await gateway->call(&Kafka::partitions, take_for_turn(names, all.partitions.size()));
     if (all.partitions.empty()) { all.applied = some.applied; }
-    all.level = some.level;
     all.partitions.insert(all.partitions.end(), some.partitions.begin(), some.partitions.end());
   } while (all.partitions.size() < names.size());
   co_return all;

@@ -157,15 +157,6 @@ std::expected<OpenedSegments, Error> open_segments(const std::string& generation
   return opened;
 }
 
-std::expected<void, Error> take_over_version_1(const std::string& generation, std::span<const SegmentRecord> records) {
-  if (records.size() != 1) { return {}; }
-  const std::string old_path = generation + "/" + segment_file_name_of_version_1(records.front().first_index);
-  const std::string path = generation + "/" + segment_file_name(records.front());
-  if (access(old_path.c_str(), F_OK) != 0 || access(path.c_str(), F_OK) == 0) { return {}; }
-  if (std::rename(old_path.c_str(), path.c_str()) != 0) { return failure_errno(path, "be put in place"); }
-  return sync_folder(generation);
-}
-
 std::expected<void, Error> remove_lock_files(const std::string& generation) {
   auto names = names_in(generation);
   if (!names) { return std::unexpected(std::move(names.error())); }

@@ -47,9 +47,6 @@ struct OpenedSegments {
                                                                                        const SegmentRecord& record,
                                                                                        const SegmentHead& head);
 
-/// Renames the single segment of a version 1 folder to the current scheme.
-[[nodiscard]] std::expected<void, Error> take_over_version_1(const std::string& generation,
-                                                             std::span<const SegmentRecord> records);
 /// Removes LMDB's lock files, which come from a process that has exited or from another build of LMDB (FAULTS 53). The
 /// folder's own lock says that nobody uses them.
 [[nodiscard]] std::expected<void, Error> remove_lock_files(const std::string& generation);

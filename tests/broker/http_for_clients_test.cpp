@@ -70,7 +70,7 @@ TEST(TraceState, IsStoredOnlyWithItsOwnTraceparent) {
   EXPECT_TRUE(stored_with(broker, trace).contains(R"("headers":{"traceparent":"00-1","tracestate":"a=1, b=2"})"));
   const Reply octets = ask(broker, "GET /v1/events/a?limit=1", "Accept: application/octet-stream\r\n");
   EXPECT_EQ(octets.header("tracestate"), "a=1, b=2");
-  EXPECT_EQ(octets.header("weir-h-tracestate"), "a=1, b=2");
+  EXPECT_EQ(octets.header("weir-h-tracestate"), "");
   const Reply cloud = ask(broker, "GET /v1/events/a?limit=1", "Accept: application/cloudevents+json\r\n");
   EXPECT_TRUE(cloud.body.contains(R"("tracestate":"a=1, b=2")")) << cloud.body;
 

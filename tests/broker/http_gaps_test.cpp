@@ -1,4 +1,4 @@
-// Which cursors remember the removals that their reader needs no gap for (docs/api/reading.md#gaps).
+// Cursors remember the removals that their reader needs no gap for (docs/api/reading.md#gaps).
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -66,28 +66,21 @@ TEST_F(GapsOverHttp, APageGetsOneGapForWhatWentAfterTheFirst) {
   EXPECT_EQ(member(page("after:" + member(gap.body, "cursor")).body, "position"), "2");
 }
 
-TEST_F(GapsOverHttp, CursorsOfEventsAreFullOnlyOnRequest) {
-  const std::string plain = member(page("earliest").body, "cursor");
-  EXPECT_THAT(plain, is_plain(1));
-  EXPECT_EQ(page("after:" + plain).status, 410U) << "needless, but it cannot tell";
-  for (const Reply& reply : {page("earliest", kFull), page("earliest&prefer=full-cursors")}) {
+TEST_F(GapsOverHttp, CursorsOfEventsAreFull) {
+  for (const Reply& reply : {page("earliest"), page("earliest", kFull), page("earliest&prefer=full-cursors")}) {
     EXPECT_THAT(member(reply.body, "cursor"), is_full(1));
     EXPECT_EQ(page("after:" + member(reply.body, "cursor")).status, 200U);
   }
   EXPECT_EQ(page("earliest&prefer=other").status, 400U);
 }
 
-TEST_F(GapsOverHttp, AStreamHasThemInItsHeadAndOnRequestInItsEvents) {
-  const std::string plain = stream("follow=1&from=earliest", {}, "caught-up");
-  const std::string head = line_of(plain, "Weir-Cursor: ");
+TEST_F(GapsOverHttp, AStreamHasThemInItsHeadAndInItsEvents) {
+  const std::string head = line_of(stream("follow=1&from=earliest", {}, "caught-up"), "Weir-Cursor: ");
   EXPECT_THAT(head, is_full(0));
-  EXPECT_THAT(plain.substr(plain.find("\r\n\r\n")), Not(HasSubstr("~")));
-  const std::string full = stream("follow=1&from=after:" + head, kFull, "caught-up");
-  EXPECT_EQ(line_of(full, "Weir-Cursor: "), head);
-  EXPECT_THAT(member(full.substr(full.find(R"("position":2)")), "cursor"), is_full(2));
-  EXPECT_THAT(full, Not(HasSubstr(R"("gap")")));
-  EXPECT_THAT(line_of(stream("follow=1&from=after:" + head, {}, "caught-up"), "Weir-Cursor: "), is_plain(0))
-      << "a released client could not get past a gap with it";
+  const std::string resumed = stream("follow=1&from=after:" + head, {}, "caught-up");
+  EXPECT_EQ(line_of(resumed, "Weir-Cursor: "), head);
+  EXPECT_THAT(member(resumed.substr(resumed.find(R"("position":2)")), "cursor"), is_full(2));
+  EXPECT_THAT(resumed, Not(HasSubstr(R"("gap")")));
 }
 
 TEST_F(GapsOverHttp, ATransferThatEndsEarlyCanBeContinued) {
@@ -111,12 +104,12 @@ TEST_F(GapsOverHttp, AnEventSourceResumesWithAGapOnlyForALaterLoss) {
   EXPECT_THAT(stream("from=earliest", behind, "caught-up"), Not(HasSubstr("event: gap")));
 }
 
-TEST_F(GapsOverHttp, AWebSocketHasThemOnlyOnRequest) {
+TEST_F(GapsOverHttp, AWebSocketHasThemWithOrWithoutThePreference) {
   constexpr std::string_view kSubscribe = R"({"op":"sub","sid":1,"topic":"s/**","from":"earliest","credit":1})";
   TestWebSocket plain(broker.port());
   plain.send_text(kSubscribe);
-  EXPECT_THAT(member(plain.next_text(), "cursor"), is_plain(0));
-  EXPECT_THAT(member(plain.next_text(), "cursor"), is_plain(1));
+  EXPECT_THAT(member(plain.next_text(), "cursor"), is_full(0));
+  EXPECT_THAT(member(plain.next_text(), "cursor"), is_full(1));
   TestWebSocket full(broker.port(), "/v1/ws?prefer=full-cursors");
   full.send_text(kSubscribe);
   EXPECT_THAT(member(full.next_text(), "cursor"), is_full(0));

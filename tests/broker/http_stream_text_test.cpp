@@ -195,16 +195,13 @@ TEST(Delivery, Fault056WhatRetentionTookFromUnderAPatternOrACursorIsToldByPositi
   EXPECT_EQ(counted.next_offset(), Offset{7});
 }
 
-TEST(Delivery, CursorsHaveNoNewPartBelowTheLevelThatDatesLosses) {
+TEST(Delivery, TheCursorBehindAGapHasItsDatedLosses) {
   ReadStart start;
   start.state.known_losses = {.to = Position{5}, .as_of = raft::Index{27}};
   ReadBatch removed;
   removed.removed = RemovedRange{Position{1}, Position{8}};
   removed.next.known_losses = {.to = Position{8}, .as_of = raft::Index{55}};
   Delivery delivery(plan_for("a/**", FromEarliest{}), start);
-  EXPECT_EQ(resume_cursor(delivery.take(std::make_shared<ReadBatch>(removed), kNowMs).gap.value(), "e7"), "e7.0~8");
-  EXPECT_EQ(delivery.context(), CursorContext{});
-  removed.dates_losses = true;
   EXPECT_EQ(resume_cursor(delivery.take(std::make_shared<ReadBatch>(removed), kNowMs).gap.value(), "e7"), "e7.0~8cd");
   EXPECT_EQ(delivery.context().known_losses, removed.next.known_losses);
 }

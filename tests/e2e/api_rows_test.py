@@ -278,13 +278,6 @@ class Open(Rows):
         with Cluster(3) as cluster:
             self.check_part("Three brokers", Conversation(cluster))
 
-    def test_a_broker_that_awaits_older_members(self):
-        with Cluster(1, start=False) as cluster:
-            cluster.brokers[0].extra = ["--hold-level", "1"]
-            cluster.start_all()
-            cluster.wait_for_leader()
-            self.check_part("A broker that awaits older members", Conversation(cluster))
-
 
 class WithBucket(Rows, BucketCase):
     def test_a_broker_whose_bucket_has_lost_a_pack(self):

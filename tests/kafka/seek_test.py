@@ -13,7 +13,7 @@ from cluster import binary, wait_until
 from evicting import wait_until_evicted
 from kafka_cluster import KafkaCluster
 from packing import PACK_SOON, wait_until_packed
-from releases import released
+from releases import highest_level, released
 from s3_stand_in import StandIn
 
 LARGEST = -3
@@ -114,7 +114,7 @@ class Releases(SeekCase):
         self.assertEqual(self.seek(client, LARGEST), (self.times.index(max(self.times)), max(self.times)))
 
     def test_each_reads_the_packs_of_the_other(self):
-        flags = [*PACK_SOON, "--pack-merge=false", "--hold-level", "5"]
+        flags = [*PACK_SOON, "--pack-merge=false", "--hold-level", str(highest_level(released()))]
         cluster = self.enterContext(KafkaCluster(1, flags=flags, weir=released()))
         self.connect(cluster).create("t")
         self.add_packed_records(cluster)

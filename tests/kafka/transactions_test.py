@@ -7,10 +7,9 @@ import unittest
 
 import wire
 from cluster import wait_until
-from kafka_cluster import KafkaCluster
 from transaction_case import HOUR_MS, Producer, TransactionCase
 from wire import FENCED, INVALID_TXN_STATE, NOT_ENOUGH_REPLICAS, OLD_EPOCH, TRANSACTION_DENIED
-from wire import Client, all_of, errors, one_partition
+from wire import all_of, errors, one_partition
 
 
 class Outcomes(TransactionCase):
@@ -339,20 +338,6 @@ class ThreeNodes(TransactionCase):
         producer.client = self.client = self.connect(broker=other)
         wait_until(lambda: producer.commit() == 0, 30, "the commit")
         self.assertEqual(self.values(), [b"a", b"b"])
-
-
-class OlderLevel(unittest.TestCase):
-    def test_clients_get_an_error_that_they_do_not_retry_and_the_reason(self):
-        cluster = self.enterContext(KafkaCluster(1, flags=["--hold-level", "5"]))
-        client = self.enterContext(Client(cluster.kafka_port(cluster["n1"])))
-        client.create("t")
-        found = client.ask("FindCoordinator", 3, kind=1, key="app")
-        self.assertIn("feature level 6", found["text"])
-        producer = Producer(client, "app", "t")
-        producer.who = {"producer": client.ask("InitProducerId")["producer"], "epoch": 0}
-        self.assertEqual(
-            [found["error"], producer.init(), producer.add(), producer.send(b"a")], [wire.CLUSTER_DENIED] * 4
-        )
 
 
 if __name__ == "__main__":

@@ -110,7 +110,7 @@ std::optional<DiskImages::Witness> DiskImages::witness(SimNode& follower, const 
     const auto* row = row_of(leaders, node.id(), node.incarnation());
     return row != nullptr && row->healthy == true && row_of(own, node.id(), node.incarnation()) != nullptr;
   };
-  if (leaders.role != raft::Role::leader || leaders.level.in_force < wire::Level::member_checks ||
+  if (leaders.role != raft::Role::leader || leaders.level.in_force < wire::kLevelServed ||
       image.of->incarnation() != image.hello.incarnation || !is_known_to_both(leader) || !is_known_to_both(follower) ||
       !is_known_to_both(*image.of) || !world_.network->are_connected(leader.place(), follower.place())) {
     return std::nullopt;

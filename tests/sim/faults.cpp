@@ -29,10 +29,7 @@ Faults::Faults(World& world, Dice dice)
       pause_max_ms_(kPausesMaxMs[dice_.below(kPausesMaxMs.size())]),
       short_reigns_of_ten_(kShortReigns[dice_.below(kShortReigns.size())]) {
   if (world_.features.has(Feature::old_release)) {
-    constexpr std::array kReleases{wire::Level::first,        wire::Level::owned_ids,     wire::Level::kafka,
-                                   wire::Level::transactions, wire::Level::member_checks, wire::Level::guarded_rows};
-    const wire::Level level = kReleases[dice_.below(kReleases.size())];
-    for (const auto& node : world_.nodes) { node->set_level(level); }
+    for (const auto& node : world_.nodes) { node->set_level(wire::kLevelServed); }
   }
 }
 

@@ -18,7 +18,7 @@ enum class Feature : std::uint8_t {
   early_packs,   ///< dozens of packs; otherwise only a jump of the clocks leads to one
   retention,     ///< limits for all topics
   manual_readmission,
-  old_release,  ///< the nodes begin at an earlier feature level, and are upgraded during the faults
+  old_release,  ///< the nodes begin at the feature level of the last release, and are upgraded during the faults
   kafka,        ///< topics get partitions, and Kafka's clients take part
   compaction,
   bucket,

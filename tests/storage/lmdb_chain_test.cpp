@@ -1,5 +1,4 @@
-// The chain of segments: files are prepared, rolled, cut back, dropped, taken over from version 1, and told from what a
-// crash left behind.
+// The chain of segments: files are prepared, rolled, cut back, dropped, and told from what a crash left behind.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -143,18 +142,6 @@ TEST_F(LmdbChain, FAULTS49_AReaderOfADroppedFileFinishes) {
   EXPECT_EQ(wrong, 0);
   store_->wait_for_background();
   EXPECT_LT(segment_files(data_).size(), 6U);
-}
-
-TEST_F(LmdbChain, AFolderOfVersion1IsTakenOver) {
-  reopen();
-  fill(5);
-  store_.reset();
-  const std::string path = segment_file(data_);
-  std::filesystem::rename(path, generation_ + "/" + segment_file_name_of_version_1(Index{1}));
-  reopen();
-  fill(20);
-  EXPECT_EQ(read_all(*store_), entries(1, 20, 1, kEntryBytes));
-  EXPECT_EQ(segment_file(data_), path);
 }
 
 TEST_F(LmdbChain, WhatACrashLeftIsRemoved) {

@@ -144,28 +144,6 @@ TEST(Schema, AChunkIsReadAsItWasWritten) {
   EXPECT_EQ(publish.data, "hello");
 }
 
-// As version 1 wrote it: without what came later, and with its own number.
-std::string of_version_1(std::string row, std::size_t size) {
-  row.resize(size);
-  row[12] = 1;
-  const std::uint64_t checksum = xxh3(std::string_view(row).substr(8));
-  little_endian::store(row.data(), checksum);
-  return row;
-}
-
-TEST(Schema, RowsOfVersion1AreRead) {
-  const std::string chunk = of_version_1(example_chunk(), 2100);
-  EXPECT_EQ(chunk.substr(0, 8), "\xe8\x91\xcd\x88\x29\x6f\xe3\xfb") << "its README's example began like this";
-  const auto view = ChunkView::verify(chunk);
-  ASSERT_TRUE(view.has_value()) << view.error().text;
-  EXPECT_EQ(view->last_index(), Index{6});
-  const auto head = decode_segment_head(of_version_1(encode_segment_head({5, Index{6}, 7, 8, Term{9}}), 48));
-  ASSERT_TRUE(head.has_value()) << head.error().text;
-  EXPECT_EQ(head->previous_checksum, 8U);
-  EXPECT_EQ(head->previous_term, Term{0});
-  EXPECT_FALSE(decode_segment_head(of_version_1(encode_segment_head({5, Index{6}, 7, 8, Term{9}}), 56)).has_value());
-}
-
 TEST(Schema, DataIsAlignedForFlatBuffers) {
   EXPECT_EQ(kChunkHeaderSize % 16, 0U) << "LMDB begins a large value 16 bytes into a page";
   EXPECT_EQ(kRecordHeaderSize % 8, 0U);
@@ -252,7 +230,6 @@ TEST(Schema, KeysOrderAsTheirIndexes) {
   EXPECT_LT(segment_key(Index{0}), segment_key(Index{1}));
   EXPECT_EQ(index_of_key(segment_key(Index{kNumberLimit})), Index{kNumberLimit});
   EXPECT_EQ(segment_file_name({Index{1}, 0xa1b2c3d4e5f60708}), "segment-00000000000000000001-a1b2c3d4e5f60708.mdb");
-  EXPECT_EQ(segment_file_name_of_version_1(Index{1}), "segment-00000000000000000001.mdb");
 }
 
 TEST(ChunkMaps, APieceIsVerifiedAloneAndNoDamagedByteIsReturned) {

@@ -1,4 +1,4 @@
-"""The binary of an earlier release, which $WEIR_RELEASED_BINARY names. `make upgrade` builds one."""
+"""The binaries of earlier releases, which $WEIR_RELEASED_BINARY names. `make upgrade` builds one."""
 
 import functools
 import os
@@ -7,11 +7,17 @@ import skips
 from cluster import Cluster
 
 
+def all_released(name=None):
+    """Returns their paths, which are separated by colons, and skips the test if none is given."""
+    paths = os.environ.get("WEIR_RELEASED_BINARY") or skips.skip("WEIR_RELEASED_BINARY is not set (make upgrade)", name)
+    for path in paths.split(":"):
+        assert os.path.isfile(path) and os.access(path, os.X_OK), f"WEIR_RELEASED_BINARY: {path} is no program"
+    return [os.path.abspath(path) for path in paths.split(":")]
+
+
 def released(name=None):
-    """Returns its path, and skips the test if none is given."""
-    path = os.environ.get("WEIR_RELEASED_BINARY") or skips.skip("WEIR_RELEASED_BINARY is not set (make upgrade)", name)
-    assert os.path.isfile(path) and os.access(path, os.X_OK), f"WEIR_RELEASED_BINARY: {path} is no program"
-    return os.path.abspath(path)
+    """The last of them, from which members are upgraded one by one."""
+    return all_released(name)[-1]
 
 
 needs_release = skips.guarded(released)
@@ -20,7 +26,8 @@ needs_release = skips.guarded(released)
 @functools.cache
 def highest_level(weir):
     """The feature level that this binary supports. A single node reaches it before its first write."""
-    with Cluster(1, weir=weir) as cluster:
+    with Cluster(1, start=False, weir=weir) as cluster:
+        cluster.start_all()
         broker = cluster.wait_for_leader()
         assert broker.client.publish("first", "event").status == 201
         return broker.status().get("level", 1)

@@ -28,8 +28,6 @@ TEST(PeerMessage, EveryOutcomeComesBack) {
   }
   const ForwardReply no_event{1, 2, Refused{RefusalKind::id_reuse, 1, {}, "", true}};
   EXPECT_EQ(round_trip(no_event).value(), PeerMessage(no_event));
-  const ForwardReply may_end{1, 2, Refused{RefusalKind::id_claimed, 0, {}, "", false, true}};
-  EXPECT_EQ(round_trip(may_end).value(), PeerMessage(may_end));
   for (int state = 1; state <= 7; ++state) {
     for (const std::string owner : {"", "w1"}) {
       const ForwardReply reply{1, 2, Claimed{static_cast<ClaimState>(state), {}, owner, owner.size()}};

@@ -228,7 +228,7 @@ TEST(Merge, LeaveToDifferStaysWithItsEvent) {
   const PublishView request = viewed(builder.finish().value());
   const PublishView all = viewed(merge(std::vector{request, request}, 1));
   for (std::uint32_t n = 0; n < 4; ++n) { EXPECT_EQ(all.event(n).may_differ, n % 2 == 1) << n; }
-  EXPECT_FALSE(viewed(excerpt(all, 0, 2, 1)).has_differing());
+  EXPECT_FALSE(viewed(excerpt(all, 0, 2, 1)).event(1).may_differ);
 }
 
 TEST(Merge, ABatchStillFollowsAnother) {

@@ -394,7 +394,6 @@ TEST(TokenEntry, ARevocationHasASubjectAndItsTimes) {
     return decode_token(encode(entry));
   };
   EXPECT_EQ(decoded([](auto&) {}).value().changes[0], ban);
-  EXPECT_EQ(ban.level(), Level::revocations);
   EXPECT_FALSE(decoded([](auto& told) { told.subject += 's'; }));
   EXPECT_FALSE(decoded([](auto& told) { told.subject = ""; }));
   EXPECT_FALSE(decoded([](auto& told) { told.asked_ms = 0; }));

@@ -18,6 +18,7 @@
 #include "broker/core/state/tables/topics/senders.hpp"
 #include "raft/output.hpp"
 #include "storage/error.hpp"
+#include "wire/level.hpp"
 
 namespace weir::broker {
 
@@ -69,7 +70,11 @@ class Life {
   [[nodiscard]] bool has_failed() const { return phase_ == Phase::failed; }
   /// A snapshot is being installed: the state is still the old one, and the log on disk may already be the new one.
   [[nodiscard]] bool is_installing() const { return is_installing_; }
+  /// The state is below wire::kLevelServed: no barrier passes, no checkpoint is saved, and a leader's term has not
+  /// begun.
+  [[nodiscard]] bool only_replays() const { return only_replays_; }
 
+  void level_is(wire::Level level) { only_replays_ = level < wire::kLevelServed; }
   void begin_install() { is_installing_ = true; }
   void end_install() { is_installing_ = false; }
   void enter(Phase phase, std::string why);
@@ -118,6 +123,7 @@ class Life {
   Phase phase_ = Phase::forming;                           ///< never changes again once it is `failed`
   std::string why_ = "starting";
   bool is_installing_ = false;
+  bool only_replays_ = false;
 };
 
 }  // namespace weir::broker

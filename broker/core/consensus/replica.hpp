@@ -95,9 +95,10 @@ class Replica : public Task {
 
   [[nodiscard]] const raft::Raft& raft() const { return *raft_; }
   [[nodiscard]] bool leads() const { return !stopped_ && raft_ && raft_->role() == raft::Role::leader; }
-  /// Whether the state, applied up to `applied`, has everything that earlier leaders have committed.
+  /// Whether the state, applied up to `applied`, has everything that earlier leaders have committed. A leader
+  /// must also have applied the level at which it serves, so its tasks and writes wait for that.
   [[nodiscard]] bool is_in_own_term(raft::Index applied) const {
-    return raft_ && raft_->term_at(applied) == raft_->current_term();
+    return raft_ && raft_->term_at(applied) == raft_->current_term() && !(leads() && life_.only_replays());
   }
   /// How many writes of entries the disk has not finished. Requires that next_output() has nothing left.
   [[nodiscard]] std::size_t appends_in_flight() const;

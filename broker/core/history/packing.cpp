@@ -12,17 +12,17 @@ Packing::Packing(const Uses& uses)
       proposals_(uses.self.config().packs, uses.state, uses.replica, uses.log_time, uses.disk, bucket_, packer_,
                  uses.turns, uses.clock, uses.life, trouble()),
       backlog_(uses.self.config().packs),
-      reports_(uses.state, uses.replica, proposals_, uses.network, uses.clock, [this] { return report(); }),
+      reports_(uses.replica, proposals_, uses.network, uses.clock, [this] { return report(); }),
       comparison_(uses.self, uses.members, uses.state, uses.network, uses.life),
       healing_(uses.self, uses.members, uses.roster, uses.state, uses.checkpoints, uses.trimming, uses.disk,
                uses.network, uses.clock, uses.life),
       serving_(uses.state, uses.disk, uses.network, uses.self.config().snapshot_piece_bytes, trouble()),
-      resync_(uses.state, uses.replica, healing_, bucket_, uses.disk, uses.network, uses.clock, uses.life),
+      resync_(uses.replica, healing_, bucket_, uses.disk, uses.network, uses.clock, uses.life),
       erasure_(uses.self.config().packs, uses.state, uses.checkpoints, uses.trimming, uses.disk, uses.clock, uses.life),
       sweeps_{{{kScheduleTopic, uses.self.config().packs, uses.state, uses.clock},
                {kStagingTopic, uses.self.config().packs, uses.state, uses.clock}}},
-      purges_(uses.self, uses.members, uses.roster, uses.levels, uses.replica, uses.state, erasure_, proposals_,
-              sweeps_, uses.trimmed_to, uses.network, uses.clock) {}
+      purges_(uses.self, uses.members, uses.roster, uses.replica, erasure_, proposals_, sweeps_, uses.trimmed_to,
+              uses.network, uses.clock) {}
 
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
@@ -85,8 +85,8 @@ PackTrouble Packing::trouble(Blocks blocks) {
 void Packing::observe_backlog() {
   using enum PackBacklog::Packing;
   const LocalState& state = node_.state;
-  const bool is_available = node_.replica.has_begun() && !node_.life.is_installing() &&
-                            state.level() >= wire::Level::packs && node_.disk.packs() != nullptr;
+  const bool is_available = node_.replica.has_begun() && !node_.life.is_installing() && !node_.life.only_replays() &&
+                            node_.disk.packs() != nullptr;
   const bool has_work = node_.replica.leads() || state.shelf()->last_index < state.packs().packed_to();
   const auto if_available = has_work && !packer_.lacks_room() ? active : blocked;
   backlog_.observe(unpacked_bytes(node_.disk, state.first_needed().prev()), is_available ? if_available : unavailable);

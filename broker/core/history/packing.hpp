@@ -30,7 +30,6 @@ class Packing {
     Replica& replica;
     Checkpoints& checkpoints;
     const Roster& roster;
-    const Levels& levels;
     LogTrimming& trimming;
     Disk& disk;
     PeerNetwork& network;

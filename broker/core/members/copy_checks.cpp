@@ -77,17 +77,11 @@ void report_acks(const PeerTable& peers, const LocalView& local, const std::opti
   }
   if (own) { report.members.push_back(*own); }
   for (const auto& [node, row] : peers) {
-    if (is_current(peers, local, node) && takes_checks(local.self, *row.hello)) {
-      effects.emplace_back(SendCheck{.to = node, .check = {report}});
-    }
+    if (is_current(peers, local, node)) { effects.emplace_back(SendCheck{.to = node, .check = {report}}); }
   }
 }
 
 }  // namespace
-
-bool takes_checks(const Self& self, const wire::Hello& peer) {
-  return std::min(peer.level, self.config().level_known) >= wire::Level::member_checks;
-}
 
 void note_running(PeerRow& row, const wire::Hello& process) {
   if (PeerRow::Process* known = find_process(row, process.boot_nonce)) {
@@ -115,7 +109,7 @@ std::optional<HelloDecision> refuse_duplicate(PeerTable& peers, const LocalView&
   PeerRow& row = peers.at(node);
   const wire::Hello& member = *row.hello;
   if (member.incarnation != caller.incarnation || member.boot_nonce == caller.boot_nonce ||
-      !takes_checks(local.self, member) || row.history.contradiction(member)) {
+      row.history.contradiction(member)) {
     return std::nullopt;
   }
   HelloDecision decision;
@@ -150,7 +144,7 @@ PeerEffects on_check(PeerTable& peers, const LocalView& local, raft::NodeId from
   PeerRow& row = peers.at(from);
   if (const auto* reply = std::get_if<wire::ProbeReply>(&check.body)) { on_probe_reply(row, life, *reply); }
   const auto* probe = std::get_if<wire::Probe>(&check.body);
-  if (probe == nullptr || !takes_checks(local.self, *row.hello)) { return {}; }
+  if (probe == nullptr) { return {}; }
   return {SendCheck{.to = from, .check = {wire::ProbeReply{.number = probe->number}}}};
 }
 
@@ -165,7 +159,7 @@ PeerEffects on_poll(PeerTable& peers, const LocalView& local, const std::optiona
     std::erase_if(row.processes, [](const PeerRow::Process& each) { return each.silent_polls >= kSilentPolls; });
   }
   disconnect_suspects(peers, local, effects);
-  if (local.leads && local.level >= wire::Level::member_checks) { report_acks(peers, local, own, effects); }
+  if (local.leads) { report_acks(peers, local, own, effects); }
   return effects;
 }
 

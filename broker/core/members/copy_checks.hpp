@@ -10,9 +10,6 @@
 
 namespace weir::broker {
 
-/// Both this node and the peer know wire::MemberCheck, whatever the cluster's level is.
-[[nodiscard]] bool takes_checks(const Self& self, const wire::Hello& peer);
-
 // --- in a handshake
 void note_running(PeerRow& row, const wire::Hello& process);
 /// Another process with the caller's incarnation has run lately.

@@ -8,13 +8,15 @@ LevelAllowed level_allowed(const wire::ConfigEntry& config, const wire::Hello& s
   LevelAllowed allowed{.level = self.level, .held_back = {}};
   const auto hold_back = [&allowed](const std::string& node, wire::Level level, std::string why) {
     allowed.level = std::min(allowed.level, level);
-    allowed.held_back.push_back({.node = node, .why = std::move(why)});
+    allowed.held_back.push_back({.node = node, .why = std::move(why), .level = level});
   };
   for (const auto& member : config.members) {
     const auto peer = peers.find(member.node);
     const bool is_self = member.name == self.node;
     if (!is_self && peer == peers.end()) {
-      hold_back(member.name, wire::Level::first, "is not connected, so its level is unknown");
+      if (wire::kLevelServed < self.level) {
+        hold_back(member.name, wire::kLevelServed, "is not connected, so its level is unknown");
+      }
       continue;
     }
     const wire::Hello& hello = is_self ? self : peer->second;
@@ -26,6 +28,11 @@ LevelAllowed level_allowed(const wire::ConfigEntry& config, const wire::Hello& s
     }
   }
   return allowed;
+}
+
+std::vector<HeldBack> below_served(std::vector<HeldBack> held_back) {
+  std::erase_if(held_back, [](const HeldBack& each) { return each.level >= wire::kLevelServed; });
+  return held_back;
 }
 
 std::string to_text(const std::vector<HeldBack>& held_back) {

@@ -20,10 +20,14 @@ struct LevelAllowed {
   std::vector<HeldBack> held_back;  ///< the members that keep it below the highest level that this node knows
 };
 
-/// `self` is this node's own hello. A member without a hello in `peers` allows no more than the first level.
+/// `self` is this node's own hello. A member without a hello in `peers` allows wire::kLevelServed: if it returns with
+/// a release that knows less, the handshake refuses it.
 [[nodiscard]] LevelAllowed level_allowed(const wire::ConfigEntry& config, const wire::Hello& self, const Peers& peers);
 
-/// "n2 (runs an older weir, which knows level 1), n3 (is not connected)"
+/// Those that keep the cluster from serving.
+[[nodiscard]] std::vector<HeldBack> below_served(std::vector<HeldBack> held_back);
+
+/// "n2 (runs an older weir, which knows level 8), n3 (is not connected)"
 [[nodiscard]] std::string to_text(const std::vector<HeldBack>& held_back);
 
 }  // namespace weir::broker

@@ -1,6 +1,7 @@
 #include "broker/core/members/levels.hpp"
 
 #include <utility>
+#include <vector>
 
 #include "broker/core/members/level_gate.hpp"
 #include "wire/level_entry.hpp"
@@ -31,6 +32,7 @@ void Levels::role_changed() {
 }
 
 void Levels::check() {
+  life_.level_is(state_.level());
   if (state_.level() > self_.config().level_known) {
     life_.fail("the cluster is at feature level " + to_string(state_.level()) + ", and this node knows level " +
                to_string(self_.config().level_known) + "; upgrade it");
@@ -47,7 +49,9 @@ LevelStatus Levels::status() const {
 
 std::optional<wire::Refused> Levels::refuse_below(wire::Level needed) const {
   if (next() >= needed) { return std::nullopt; }
-  const std::string held_back = to_text(status().held_back);
+  const std::vector<HeldBack> members = status().held_back;
+  if (needed == wire::kLevelServed && below_served(members).empty()) { return std::nullopt; }
+  const std::string held_back = to_text(members);
   return wire::Refused{.kind = wire::RefusalKind::level_too_low,
                        .event = 0,
                        .offset = {},

@@ -30,13 +30,16 @@ class Levels : public Task {
         state_(state),
         log_time_(log_time),
         clock_(clock),
-        life_(life) {}
+        life_(life) {
+    life_.level_is(state_.level());
+  }
 
   /// The level in force at the place in the log that this node's next entry will get. Commands and fields that need a
   /// level may be proposed from there on.
   [[nodiscard]] wire::Level next() const { return std::max(state_.level(), proposed_); }
   /// Nothing if `needed` is in force there. Otherwise the refusal for a request that needs it, which names the members
-  /// that hold the cluster back.
+  /// that hold the cluster back. The level at which nodes serve counts as in force unless a member holds less, because
+  /// no write is proposed before it.
   [[nodiscard]] std::optional<wire::Refused> refuse_below(wire::Level needed) const;
 
   /// The members, or the levels that they know, may have changed.

@@ -52,9 +52,14 @@ using wire::MemberKind;
 }  // namespace
 
 std::optional<std::string> why_too_old(const wire::Hello& hello, wire::Level level) {
-  if (hello.level >= level) { return std::nullopt; }
-  return "'" + hello.node + "' runs an older weir, which knows feature level " + to_string(hello.level) +
-         "; this cluster is at level " + to_string(level) + ": upgrade that node";
+  if (hello.level >= std::max(level, wire::kLevelServed)) { return std::nullopt; }
+  const std::string older =
+      "'" + hello.node + "' runs an older weir, which knows feature level " + to_string(hello.level);
+  if (level >= wire::kLevelServed) {
+    return older + "; this cluster is at level " + to_string(level) + ": upgrade that node";
+  }
+  return older + "; this release needs level " + to_string(wire::kLevelServed) +
+         " of all members: stop them all and start them on this release, or upgrade them to 0.4.0 first";
 }
 
 std::expected<wire::ConfigEntry, ChangeRefusal> changed(wire::ConfigEntry config, const MemberChange& change,

@@ -40,7 +40,6 @@ enum class ChangeRefusalKind : std::uint8_t {
   not_connected = 4,    ///< the leader has not heard from the node that is to be added
   busy = 5,             ///< another change is under way, or the leader is new: try again
   outcome_unknown = 6,  ///< the change may still happen
-  level_too_low = 7,    ///< not before the cluster has a higher feature level
 };
 
 struct ChangeRefusal {

@@ -1,7 +1,5 @@
 #include "broker/core/members/readiness.hpp"
 
-#include "broker/core/members/copy_checks.hpp"
-
 namespace weir::broker {
 namespace {
 
@@ -70,9 +68,7 @@ void Readiness::report() {
   std::erase_if(reports_, [this](const auto& each) { return watch_.now_ms() - each.second.heard_ms > kReportLastsMs; });
   const wire::MemberCheck check{wire::ReadyReport{own()}};
   for (const auto& [peer, row] : node_.roster.table()) {
-    if (node_.roster.is_current(peer) && takes_checks(node_.self, *row.hello)) {
-      static_cast<void>(node_.network.send(peer, check));
-    }
+    if (node_.roster.is_current(peer)) { static_cast<void>(node_.network.send(peer, check)); }
   }
 }
 
@@ -80,10 +76,9 @@ void Readiness::hear(raft::NodeId peer, const wire::ReadyReport& report) {
   if (node_.roster.is_current(peer)) { reports_[peer] = {.readiness = report.readiness, .heard_ms = watch_.now_ms()}; }
 }
 
-std::optional<wire::Readiness> Readiness::of(raft::NodeId member) const {
+wire::Readiness Readiness::of(raft::NodeId member) const {
   if (member == node_.self.id()) { return own(); }
   if (!node_.roster.is_current(member)) { return wire::Readiness::unready; }
-  if (!takes_checks(node_.self, *node_.roster.hello_of(member))) { return std::nullopt; }
   const auto report = reports_.find(member);
   return report == reports_.end() ? wire::Readiness::unready : report->second.readiness;
 }

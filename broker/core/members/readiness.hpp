@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "broker/core/consensus/life.hpp"
@@ -52,8 +51,8 @@ class Readiness {
 
   [[nodiscard]] Staleness staleness() const { return watch_.staleness(); }
   [[nodiscard]] std::uint64_t lag_ms() const { return watch_.lag_ms(); }
-  /// What a member has said of itself lately. Unready if it is silent; empty if it is connected, but too old to say.
-  [[nodiscard]] std::optional<wire::Readiness> of(raft::NodeId member) const;
+  /// What a member has said of itself lately. Unready if it is silent.
+  [[nodiscard]] wire::Readiness of(raft::NodeId member) const;
 
  private:
   struct Report {

@@ -40,7 +40,6 @@ struct AppliedRun {
   /// Something is missing, such as the entries that a snapshot replaces. Readers must find it by cursor.
   bool is_incomplete = false;
   Position stale_before = {};  ///< as in ReadBatch
-  bool dates_losses = false;   ///< as in ReadBatch
   std::size_t bytes = 0;       ///< the memory that the run keeps alive
 };
 

@@ -141,7 +141,6 @@ struct ReadStart {
   TopicLoss loss = {};     ///< for a single topic that is read from an offset below its first
   /// Of a single topic. If a read is of several, the two offsets are those of the first.
   std::uint32_t partitions = 1;
-  bool dates_losses = false;  ///< StateView::dates_losses
   TopicLifecycle lifecycle = {};
   /// The offset to start from lies beyond the topic's end, and may be one of a forgotten topic of the same name.
   bool may_be_stale_offset = false;
@@ -196,7 +195,6 @@ struct ReadBatch {
   /// For a read of the state: some keys may have no event before this position any more.
   Position complete_at = {};
   raft::Index last_loss = {};  ///< Topics::last_loss
-  bool dates_losses = false;   ///< StateView::dates_losses
   TopicLifecycle lifecycle = {};
   raft::Index read_at = {};  ///< the applied index at the time, for the wait that follows
   /// Topics are expiring, so a cursor before this position may soon get a needless gap.

@@ -55,7 +55,7 @@ struct MemberStatus {
   std::string http_listen = {};        ///< of connected members: wire::Hello::http_listen
   std::string kafka_address = {};      ///< of this node and connected members; empty = none
   bool is_foreign = false;             ///< a node of another cluster responds at its address
-  /// As it says itself. Empty for a connected member of a release that does not say.
+  /// As it says itself.
   std::optional<wire::Readiness> readiness = {};
   std::optional<raft::SnapshotProgress> snapshot = {};  ///< that it receives; known to itself and to the leader
 };
@@ -64,6 +64,7 @@ struct MemberStatus {
 struct HeldBack {
   std::string node;
   std::string why;
+  wire::Level level = wire::kLevelServed;  ///< the highest that it allows
 };
 
 struct LevelStatus {
@@ -226,7 +227,7 @@ struct PackCounters {
   std::uint64_t compared = 0;  ///< with the digest that another member has sent
   std::uint64_t differing = 0;
   std::uint64_t unpacked_bytes = 0;      ///< of the log that this node still needs
-  std::uint64_t unpacked_bytes_max = 0;  ///< beyond it, events are refused; 0 = no bound below wire::Level::packs
+  std::uint64_t unpacked_bytes_max = 0;  ///< beyond it, events are refused; 0 = no bound at the moment
   std::uint64_t unerased_ms = 0;         ///< how long the oldest removal has waited for its erasure
   std::uint64_t erase_within_ms = 0;
   Backpressure backpressure = {};

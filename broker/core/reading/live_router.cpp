@@ -104,7 +104,6 @@ void LiveRouter::erase(Channel& channel) {
 void LiveRouter::add(const std::shared_ptr<const AppliedRun>& run) {
   if (run->is_incomplete) { skip_to(run->last_index); }
   index_passed_ = std::max(index_passed_, run->last_index);
-  dates_losses_ = run->dates_losses;
   for (const AppliedEntry& entry : run->entries) {
     if (entry.events) { add_events(run, entry); }
     for (const std::string& topic : entry.removed) { end_routes_of(topic); }
@@ -259,7 +258,6 @@ void LiveRouter::serve(Channel& channel, Member& member) {
                                           .to = std::max(member.after_, end_of(channel)),
                                           .topic = events.empty() ? nullptr : &round.topic,
                                           .stale_before = stale_before_,
-                                          .dates_losses = dates_losses_,
                                           .is_last = is_last});
     // A member that has left may be gone.
     if (std::exchange(serving_, nullptr) == nullptr) { return; }

@@ -30,7 +30,6 @@ struct Pushed {
   bool has_more = false;                ///< the subscriber has cut the events short
   const AppliedTopic* topic = nullptr;  ///< of the last event; null if there is none
   Position stale_before = {};           ///< as in ReadBatch
-  bool dates_losses = false;            ///< as in ReadBatch
   /// Nothing beyond `to` will be pushed. Once there, the subscriber must leave, and read on by cursor. It has not
   /// caught up: `to` may even lie within an entry.
   bool is_last = false;
@@ -165,7 +164,6 @@ class LiveRouter {
   raft::Index index_passed_;
   Position position_;
   Position stale_before_;
-  bool dates_losses_ = false;
   // These keep their memory between entries.
   std::vector<std::uint64_t> found_;
   std::vector<FilterIndex::Owner*> found_channels_;

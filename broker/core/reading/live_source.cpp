@@ -71,7 +71,6 @@ void LiveSource::interrupt() {
 void LiveSource::flush(Position stale_before) {
   if (run_.entries.empty() && !run_.is_incomplete) { return; }
   run_.stale_before = stale_before;
-  run_.dates_losses = state_.dates_losses();
   const auto run = std::make_shared<const AppliedRun>(std::exchange(run_, {}));
   for (const auto& listener : listeners_) {
     if (listener->has_subscribers()) { listener->applied(run); }

@@ -196,7 +196,6 @@ void LogReader::find_tail(const std::shared_ptr<RowTail>& tail) {
 ReadStart LogReader::started(const Starting& starting) const {
   ReadStart start;
   start.last_position = state_.last_position();
-  start.dates_losses = state_.dates_losses();
   start.lifecycle = lifecycle_of(state_.topics(), starting.selector);
   std::optional<TopicId> topic;
   if (const auto name = starting.selector.single_topic()) {

@@ -98,7 +98,6 @@ ReadBatch ReadPage::finish() {
   batch_.lifecycle = lifecycle_of(state_.topics(), selector_);
   if (!is_forward()) { batch_.expired_to = expired_to(state_.topics(), selector_); }
   batch_.last_loss = state_.topics().last_loss();
-  batch_.dates_losses = state_.dates_losses();
   batch_.has_holes = names_topic_with_holes(state_.topics(), selector_);
   batch_.spans_partitions = selector_.single_topic() && !state_.topics().names_partitions(selector_);
   if (next().baseline.is_state) {

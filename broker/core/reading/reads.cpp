@@ -102,12 +102,8 @@ void Reads::tick() {
 
 void Reads::is_spelt_with_plus(const wire::IdClaim& id,
                                std::move_only_function<void(std::expected<bool, ReadError>)> done) {
-  const auto since = state_.level_since(wire::Level::plus_is_blank);
-  if (!since) {
-    done(true);
-    return;
-  }
-  reader_.find_id(id, [this, id, since = *since, done = std::move(done)](
+  const raft::Index since = state_.level_since(wire::Level::plus_is_blank).value_or(state_.applied_index().next());
+  reader_.find_id(id, [this, id, since, done = std::move(done)](
                           const std::expected<std::optional<wire::Claimed>, ReadError>& found) mutable {
     if (!found) {
       done(std::unexpected(found.error()));
@@ -135,7 +131,7 @@ void Reads::ask() {
 }
 
 void Reads::settle_barriers() {
-  barriers_.settle(state_.applied_index(), clock_.steady_us());
+  barriers_.settle(life_.only_replays() ? raft::Index{} : state_.applied_index(), clock_.steady_us());
 }
 
 void Reads::applied(const DecodedEntry& entry, const Applied& applied) {

@@ -18,7 +18,7 @@ constexpr std::uint64_t kBacklogReportLifeUs = 3'000'000;
 void ClusterBacklog::tick() {
   const std::uint64_t now_us = clock_.steady_us();
   std::erase_if(reports_, [now_us](const auto& each) { return each.second.until_us <= now_us; });
-  if (state_.level() < wire::Level::backlog_reports || (own_.pressure() == 0 && reported_ == 0)) { return; }
+  if (own_.pressure() == 0 && reported_ == 0) { return; }
   reported_ = own_.pressure();
   for (const auto& [peer, row] : roster_.table()) {
     if (roster_.is_current(peer)) {

@@ -9,7 +9,6 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/consensus/self.hpp"
 #include "broker/core/history/packer/pack_backlog.hpp"
-#include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/ports/backpressure.hpp"
 #include "broker/core/ports/ports.hpp"
@@ -20,9 +19,9 @@ namespace weir::broker {
 
 class ClusterBacklog : public Task {
  public:
-  ClusterBacklog(const Self& self, const Roster& roster, const Replica& replica, const LocalState& state,
-                 const PackBacklog& own, PeerNetwork& network, const Clock& clock)
-      : self_(self), roster_(roster), replica_(replica), state_(state), own_(own), network_(network), clock_(clock) {}
+  ClusterBacklog(const Self& self, const Roster& roster, const Replica& replica, const PackBacklog& own,
+                 PeerNetwork& network, const Clock& clock)
+      : self_(self), roster_(roster), replica_(replica), own_(own), network_(network), clock_(clock) {}
 
   /// Reports this node's pressure while it has some, and once more when that ends.
   void tick() override;
@@ -47,7 +46,6 @@ class ClusterBacklog : public Task {
   const Self& self_;
   const Roster& roster_;
   const Replica& replica_;
-  const LocalState& state_;
   const PackBacklog& own_;
   PeerNetwork& network_;
   const Clock& clock_;

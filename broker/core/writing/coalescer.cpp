@@ -139,8 +139,7 @@ raft::Proposal Coalescer::encode(const std::vector<WriteJob>& jobs) {
 /// Writes that clients sent to this node are not handed to any other node, so they need no number.
 std::vector<std::uint64_t> Coalescer::numbers_of(const std::vector<WriteJob>& jobs) const {
   std::vector<std::uint64_t> numbers;
-  if (hooks_.level() >= wire::Level::request_numbers &&
-      std::ranges::any_of(jobs, [](const WriteJob& job) { return job.log_number != 0; })) {
+  if (std::ranges::any_of(jobs, [](const WriteJob& job) { return job.log_number != 0; })) {
     std::ranges::transform(jobs, std::back_inserter(numbers), &WriteJob::log_number);
   }
   return numbers;

@@ -26,8 +26,6 @@ class Coalescer {
     std::function<void(WriteJob)> give_back;
     /// Answers a write whose entry was applied. May move from both.
     std::function<void(WriteJob&, wire::Outcome&)> answer;
-    /// The feature level in force at the place in the log that the next entry will get.
-    std::function<wire::Level()> level;
     /// Whether the entries of earlier leaders are applied. Until then, their log time may be ahead of this node's.
     std::function<bool()> knows_log_time;
     /// These writes have been appended, as the entry at this index.

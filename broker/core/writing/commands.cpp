@@ -6,7 +6,6 @@
 #include <variant>
 
 #include "broker/core/names/internal_topics.hpp"
-#include "broker/core/names/topic.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "values/partition_name.hpp"
@@ -21,12 +20,13 @@ using Forwarded = std::expected<WriteRequest, std::string>;
 using LogNumbers = std::vector<std::uint64_t>;
 
 /// Describes one kind of WriteRequest. There is no general case: a kind without a block does not compile, nor does a
-/// block that lacks size, level, disk_use, repeatable or its encoding.
+/// block that lacks size, disk_use, repeatable or its encoding.
 template <class Request>
 struct Command;
 
 /// What holds for a kind unless its block says otherwise.
 struct Usually {
+  static Level level(const auto& /*request*/) { return wire::kLevelServed; }
   static std::optional<wire::Refused> validate(const auto& /*request*/) { return std::nullopt; }
   static std::string_view topic_created(const auto& /*request*/, const Topics& /*topics*/) { return {}; }
   static std::optional<std::string_view> missing_topic(const auto& /*request*/, const Topics& /*topics*/) { return {}; }
@@ -59,10 +59,6 @@ struct ListedIn : Usually {
   }
 };
 
-[[nodiscard]] Level with_names(Level level, bool are_wide) {
-  return are_wide ? std::max(level, Level::wide_names) : level;
-}
-
 [[nodiscard]] Repeatable repeatable_if(bool is_idempotent) {
   return is_idempotent ? Repeatable::yes : Repeatable::no;
 }
@@ -74,21 +70,6 @@ struct Command<wire::PublishView> : Usually {
   static constexpr std::size_t kCommitsMax = 16;
 
   static std::size_t size(const Request& events) { return events.bytes().size(); }
-  static Level level(const Request& events) {
-    if (events.has_copies()) { return Level::standby_copies; }
-    if (events.has_marks() && !events.has_takes()) { return Level::marks; }
-    if (events.has_producers() && (events.has_takes() || events.topics().front() == kStagingTopic)) {
-      return Level::transactions;
-    }
-    if (events.has_placed()) { return Level::standby; }
-    if (events.has_producers() && events.event_count() > wire::kBatchEventsMax) { return Level::large_batches; }
-    if (events.has_producers() || std::ranges::any_of(events.topics(), values::is_later_partition)) {
-      return Level::kafka;
-    }
-    if (events.has_takes() || std::ranges::any_of(events.topics(), is_internal)) { return Level::schedule; }
-    return with_names(events.has_differing() ? Level::webhooks : Level::first,
-                      std::ranges::any_of(events.topics(), is_wide));
-  }
   /// Clients of weir.bin.v1 build their requests themselves.
   static std::optional<wire::Refused> validate(const Request& events) {
     if (events.is_batch() && events.request(0).commits.size() > kCommitsMax) {
@@ -155,7 +136,6 @@ struct Command<wire::IdClaim>
   static std::size_t size(const Request& claim) {
     return kFixedBytes + claim.topic.size() + claim.source.size() + claim.id.size() + claim.owner.size();
   }
-  static Level level(const Request& claim) { return with_names(claim.level(), is_wide(claim.topic)); }
   static DiskUse disk_use(const Request& claim, const Topics& /*topics*/) {
     return claim.action == wire::ClaimAction::claim ? DiskUse::id : DiskUse::change;
   }
@@ -192,7 +172,7 @@ struct Command<wire::TopicChange>
     for (const auto& [name, value] : *change.kafka_configs) { bytes += (2 * kTextBytes) + name.size() + value.size(); }
     return bytes;
   }
-  static Level level(const Request& change) { return with_names(change.level(), is_wide(change.topic)); }
+  static Level level(const Request& change) { return std::max(change.level(), wire::kLevelServed); }
   static DiskUse disk_use(const Request& change, const Topics& topics) {
     if (change.action == wire::TopicAction::remove && topics.find_live(change.topic)) { return DiskUse::removal; }
     return change.action == wire::TopicAction::create ? DiskUse::change : DiskUse::urgent;
@@ -216,10 +196,6 @@ struct Command<wire::GroupChange>
     if (change.dead_letters) { bytes += change.dead_letters->topic.size(); }
     for (const auto& pattern : change.patterns) { bytes += kFixedBytes + pattern.size(); }
     return bytes;
-  }
-  static Level level(const Request& change) {
-    return with_names(change.level(), std::ranges::any_of(change.patterns, is_wide) ||
-                                          (change.dead_letters && is_wide(change.dead_letters->topic)));
   }
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {
     return change.action == wire::GroupAction::remove ? DiskUse::urgent : DiskUse::change;
@@ -248,9 +224,6 @@ struct Command<wire::TokenChange>
     for (const auto& grant : change.grants) { bytes += kGrantBytes + grant.pattern.size(); }
     return bytes;
   }
-  static Level level(const Request& change) {
-    return with_names(change.level(), std::ranges::any_of(change.grants, is_wide, &wire::Grant::pattern));
-  }
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {
     return change.action == wire::TokenAction::remove || change.is_revocation() ? DiskUse::urgent : DiskUse::change;
   }
@@ -264,12 +237,6 @@ struct Command<wire::KafkaChange>
   using Action = wire::KafkaAction;
 
   static std::size_t size(const Request& change) { return change.bytes(); }
-  static Level level(const Request& change) {
-    if (change.action == Action::keep_name) { return Level::lifecycle; }
-    if (change.is_of_transaction()) { return Level::transactions; }
-    if (!std::ranges::all_of(change.offsets, &wire::KafkaOffset::is_in_range)) { return Level::kafka_commits; }
-    return change.partitions == 0 ? Level::kafka : Level::topic_configs;
-  }
   static std::optional<wire::Refused> validate(const Request& change) {
     const char* const rule = change.broken_rule();
     return rule == nullptr ? std::nullopt : std::optional(wire::refusal(wire::RefusalKind::malformed, rule));

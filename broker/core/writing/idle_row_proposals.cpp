@@ -10,7 +10,7 @@ namespace weir::broker {
 void IdleRowProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_) { return; }
   proposed_ = {};
-  if (state_.level() < wire::Level::guarded_rows || !replica_.is_in_own_term(state_.applied_index())) { return; }
+  if (!replica_.is_in_own_term(state_.applied_index())) { return; }
   const std::uint64_t now_ms = log_time_.now(state_.time_ms(), clock_);
   const std::uint64_t doubted_ms = age_in_log_time(kIdleRowKeptMsMax, log_time_.leaps()) - kIdleRowKeptMsMax;
   wire::RetainEntry entry;

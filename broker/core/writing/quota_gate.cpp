@@ -122,8 +122,7 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
 }
 
 std::uint64_t QuotaGate::size_of(const wire::PublishView& events, std::uint32_t ordinal) const {
-  const bool counts_headers = state_.level() >= wire::Level::kept_usage;
-  return events.body_size(ordinal) + (counts_headers ? events.counted_header_size(ordinal) : 0);
+  return events.body_size(ordinal) + events.counted_header_size(ordinal);
 }
 
 QuotaGate::Demand QuotaGate::demand_of(const wire::PublishView& events, std::uint32_t ordinal) const {

@@ -54,7 +54,7 @@ void RetentionProposals::tick() {
 }
 
 std::optional<raft::Index> RetentionProposals::erase_to(raft::Index index) {
-  if (state_.level() < wire::Level::exact_floors || settings_.is_retention_paused()) { return index; }
+  if (settings_.is_retention_paused()) { return index; }
   if (catching_up_.done >= index) { return std::max(index, catching_up_.last_loss); }
   if (state_.applied_index() >= index) { catching_up_.wanted = std::max(catching_up_.wanted, index); }
   return std::nullopt;

@@ -18,7 +18,7 @@ constexpr int kLagTicks = 6;
 /// What a later tick finds again is proposed again, so refusals need no handling.
 void TimeProposals::tick() {
   if (!replica_.leads() || state_.applied_index() < proposed_) { return; }
-  if (state_.logged_leaps() == nullptr || !replica_.is_in_own_term(state_.applied_index())) { return; }
+  if (!replica_.is_in_own_term(state_.applied_index())) { return; }
   // A doubt can wait for the next entry. A leap cannot: after a restart, it would age the events like a downtime.
   const bool has_leapt = state_.last_position() != Position{} && log_time_.unapplied(clock_).leap_ms != 0;
   if (has_leapt && !replica_.propose_leap()) { return; }

@@ -40,7 +40,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       hooks_(std::move(hooks)),
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
-      cluster_backlog_(self, roster, replica, state, backlog, network, clock),
+      cluster_backlog_(self, roster, replica, backlog, network, clock),
       quota_gate_(state, self.config().looks_per_turn),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
@@ -49,7 +49,6 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
           replica, log_time, clock,
           {.give_back = [this](WriteJob job) { give_back(std::move(job)); },
            .answer = [this](WriteJob& job, wire::Outcome& outcome) { answer(job, outcome); },
-           .level = [this] { return levels_.next(); },
            .knows_log_time = [this] { return replica_.is_in_own_term(state_.applied_index()); },
            .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}),
       pipelines_(clock, [this](WriteJob job) { attempt(std::move(job)); }) {}
@@ -205,9 +204,7 @@ std::optional<wire::Refused> Writes::refuse_unknown_topic(const WriteJob& job) c
 }
 
 void Writes::submit(WriteJob job) {
-  // An older leader does not know wants.
-  const bool serves_own = state_.level() < wire::Level::dispatch && job.origin == Origin::local;
-  if (want_in(job.request) != nullptr && (replica_.leads() || serves_own)) {
+  if (want_in(job.request) != nullptr && replica_.leads()) {
     hooks_.dispatch(std::move(job));
   } else if (replica_.leads()) {
     auto refused = refuse_unknown_topic(job);

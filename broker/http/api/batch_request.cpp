@@ -216,7 +216,7 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
 
 std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const Lineage& lineage,
                                                   const EventInput& shared, const ClaimTexts& next,
-                                                  const HttpLimits& limits, wire::Level level) {
+                                                  const HttpLimits& limits) {
   const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
   if (!members) { return refuse(members.error()); }
   for (const JsonMember& member : *members) {
@@ -231,7 +231,7 @@ std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const 
   const bool is_for_any = request.list("if-match") == "*" && !request.field("if-none-match");
   const ParsedEnd tagged = is_for_any ? ParsedEnd() : parse_expectation(request, Query(), lineage.epoch);
   if (!tagged) { return std::unexpected(tagged.error()); }
-  return batch_of(*members, *std::move(key), lineage, limits, shared, next, level, *tagged);
+  return batch_of(*members, *std::move(key), lineage, limits, shared, next, *tagged);
 }
 
 Taken take_copy(BatchRequest& batch, std::string_view text) {
@@ -242,30 +242,24 @@ Taken take_copy(BatchRequest& batch, std::string_view text) {
   return {};
 }
 
-}  // namespace
+enum class BatchMarks : std::uint8_t { added, omitted };
 
-bool BatchRequest::is_known_again() const {
-  const auto is_none = [](const std::string& id) { return id.empty(); };
-  return lone_commit || !key.empty() || (!copy && std::ranges::none_of(ids, is_none));
-}
-
-std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
-                                              const Lineage& lineage, const HttpLimits& limits,
-                                              const EventInput& shared, const ClaimTexts& next, wire::Level level,
-                                              const std::optional<wire::ExpectedEnd>& tagged) {
+std::expected<BatchRequest, Failure> build_batch(const std::vector<JsonMember>& members, std::string key,
+                                                 const Lineage& lineage, const HttpLimits& limits,
+                                                 const EventInput& shared, const ClaimTexts& next,
+                                                 const std::optional<wire::ExpectedEnd>& tagged, BatchMarks marks) {
   BatchRequest batch;
   batch.timeout_ms = limits.publish_timeout_ms;
   wire::PublishBuilder builder;
   std::vector<wire::GroupChange> commits;
   bool expects = tagged.has_value();
-  const bool is_marked = level >= wire::Level::marks;
   for (const JsonMember& member : members) {
     Taken taken;
     if (member.name == "publish") {
       if (json_kind(member.value) != JsonKind::array) { return refuse("'publish' must be an array of events"); }
       const auto elements = json_elements(member.value);
       taken = add_events(batch, builder, elements, JsonState::checked, shared, limits,
-                         is_marked ? BatchMarker(elements) : BatchMarker());
+                         marks == BatchMarks::added ? BatchMarker(elements) : BatchMarker());
     } else if (member.name == "expect") {
       taken = add_expectations(builder, member.value);
       expects = true;
@@ -294,16 +288,30 @@ std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& mem
   batch.key = std::move(key);
   auto bytes = builder.finish();
   // The marks must not lower the limits of a batch.
-  if (!bytes && is_marked) {
-    return batch_of(members, std::move(batch.key), lineage, limits, shared, next, {}, tagged);
+  if (!bytes && marks == BatchMarks::added) {
+    return build_batch(members, std::move(batch.key), lineage, limits, shared, next, tagged, BatchMarks::omitted);
   }
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   batch.bytes = std::move(*bytes);
   return batch;
 }
 
+}  // namespace
+
+bool BatchRequest::is_known_again() const {
+  const auto is_none = [](const std::string& id) { return id.empty(); };
+  return lone_commit || !key.empty() || (!copy && std::ranges::none_of(ids, is_none));
+}
+
+std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
+                                              const Lineage& lineage, const HttpLimits& limits,
+                                              const EventInput& shared, const ClaimTexts& next,
+                                              const std::optional<wire::ExpectedEnd>& tagged) {
+  return build_batch(members, std::move(key), lineage, limits, shared, next, tagged, BatchMarks::added);
+}
+
 std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
-                                                 const HttpLimits& limits, wire::Level level) {
+                                                 const HttpLimits& limits) {
   const auto query =
       Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next", "next_lease",
                                    "claim_id", "max_bytes", "data", "last", "ttl", "replace", "copy"});
@@ -321,7 +329,7 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
   if (const auto none = *atomic == Atomic::no ? next_of({}, next, limits) : std::nullopt; !none) {
     return std::unexpected(none.error());
   }
-  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits, level)
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits)
                                       : non_atomic_batch(request.body, *shared, limits);
   if (!batch) { return batch; }
   batch->timeout_ms = *timeout;

@@ -51,15 +51,14 @@ struct BatchRequest {
   }
 };
 
-/// `lineage`: for the cursors of commits. `level`: the one in force, which decides whether events get the batch mark.
+/// `lineage`: for the cursors of commits.
 [[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
-                                                               const HttpLimits& limits, wire::Level level = {});
+                                                               const HttpLimits& limits);
 /// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
 /// `shared`: see event_from_json(). `next`: see next_of(). `tagged`: what the headers expect of its one topic.
 [[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
                                                             const Lineage& lineage, const HttpLimits& limits,
                                                             const EventInput& shared = {}, const ClaimTexts& next = {},
-                                                            wire::Level level = {},
                                                             const std::optional<wire::ExpectedEnd>& tagged = {});
 
 }  // namespace weir::broker::http

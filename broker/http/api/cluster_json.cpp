@@ -1,3 +1,4 @@
+#include "broker/core/members/level_gate.hpp"
 #include "broker/core/state/apply/digest.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/record_fields.hpp"
@@ -259,6 +260,12 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
   if (!status.leader) {
     return not_ready("no-leader", "no leader at the moment; last heard of one " +
                                       std::to_string(status.contact.silent_ms) + " ms ago");
+  }
+  if (status.level.in_force < wire::kLevelServed && status.applied_index == status.last_index) {
+    const std::string holders = to_text(below_served(status.level.held_back));
+    return not_ready("catching-up", "the cluster is at feature level " + to_string(status.level.in_force) +
+                                        ", and this release serves from level " + to_string(wire::kLevelServed) +
+                                        (holders.empty() ? " on" : " on; held back by " + holders));
   }
   if (!status.caught_up) {
     return not_ready("catching-up", "applying the log: at entry " + std::to_string(status.applied_index.value) +

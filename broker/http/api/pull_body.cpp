@@ -48,10 +48,10 @@ void PullBody::add_octets(const ReadEvent& event) {
   add_shown_marks(exact_, shown.marks);
   for (const wire::Header& header : view.headers) {
     const bool is_attribute = header.name.starts_with("ce-");
-    const std::string name = (is_attribute || header.name == "traceparent" ? "" : "Weir-H-") + std::string(header.name);
+    const std::string name =
+        (is_attribute || header.name == "traceparent" || header.name == "tracestate" ? "" : "Weir-H-") +
+        std::string(header.name);
     exact_.add_header(name, is_attribute ? header_value(header.value) : std::string(header.value));
-    // Earlier releases sent it only as Weir-H-tracestate.
-    if (header.name == "tracestate") { exact_.add_header(header.name, header.value); }
   }
 }
 

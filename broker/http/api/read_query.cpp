@@ -170,10 +170,11 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
   return {};
 }
 
-Taken take_cursor_form(ReadQuery& plan, const Request& request, const Query& query) {
+/// Every cursor is full. The preference only gives each event one.
+Taken take_preference(ReadQuery& plan, const Request& request, const Query& query) {
   const auto preference = query.get("prefer");
   if (preference && *preference != kFullCursors) { return refuse("prefer= can only be full-cursors"); }
-  plan.cursor_form = preference ? CursorForm::full : cursor_form_of(request);
+  plan.prefers_cursors = preference || request.has_token("prefer", kFullCursors);
   return {};
 }
 
@@ -226,17 +227,12 @@ Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits
   plan.timeout_ms = *timeout;
   const bool several =
       !plan.single_topic() || plan.mode == Mode::stream || std::holds_alternative<FromState>(plan.from);
-  const bool needs_cursors = several || plan.is_backward() || plan.cursor_form == CursorForm::full;
+  const bool needs_cursors = several || plan.is_backward() || plan.prefers_cursors;
   if (needs_cursors && plan.format != Format::sse) { plan.cursor = ShowCursor::yes; }
   return {};
 }
 
 }  // namespace
-
-CursorForm cursor_form_of(const Request& request) {
-  const bool is_in_url = ('&' + request.query + '&').contains("&prefer=" + std::string(kFullCursors) + '&');
-  return is_in_url || request.has_token("prefer", kFullCursors) ? CursorForm::full : CursorForm::plain;
-}
 
 std::expected<From, std::string> parse_from(std::string_view given, std::uint64_t now_ms) {
   const std::string_view text = values::trim(given);
@@ -339,7 +335,7 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   if (taken) { taken = take_mode(plan, request, *query, transport); }
   if (taken) { taken = take_order(plan, *query); }
   if (taken) { taken = take_range(plan, request, *query, now_ms); }
-  if (taken) { taken = take_cursor_form(plan, request, *query); }
+  if (taken) { taken = take_preference(plan, request, *query); }
   if (taken) { taken = take_sizes(plan, *query); }
   if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }

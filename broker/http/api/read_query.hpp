@@ -23,20 +23,17 @@ namespace weir::broker::http {
 /// A WebSocket is always a stream, whatever Accept says.
 enum class Transport : std::uint8_t { http = 1, websocket = 2 };
 
-/// Whether the cursors of events carry the reader's known losses. Released C++ clients cannot read those.
-enum class CursorForm : std::uint8_t { plain = 1, full = 2 };
-
 /// How events are written for an HTTP or WebSocket reader.
 struct Rendering {
   Format format = Format::ndjson;
   DataForm data = DataForm::natural;
   ShowCursor cursor = ShowCursor::no;
-  CursorForm cursor_form = CursorForm::plain;
   bool says_finished = false;  ///< a stream that reaches its `limit` or `until` ends with `finished`
 };
 
 /// A read as its client asked for it.
 struct ReadQuery : ReadPlan, Rendering {
+  bool prefers_cursors = false;       ///< `Prefer: full-cursors`, or the same in the URL
   std::optional<std::uint64_t> left;  ///< the rest of `limit`, from the last event's id
 };
 
@@ -50,9 +47,6 @@ inline constexpr std::size_t kPullBytesDefault = std::size_t{1} << 20U;
 inline constexpr std::size_t kPullBytesMax = std::size_t{8} << 20U;
 /// The longest `wait=`. Proxies cut silent requests after a minute or more.
 inline constexpr std::uint32_t kWaitMsMax = 300'000;
-
-/// `Prefer: full-cursors`, or the same in the URL, as browsers cannot send headers with a WebSocket's handshake.
-[[nodiscard]] CursorForm cursor_form_of(const Request& request);
 
 /// Parses `from=`. `now_ms` resolves durations such as `1h`. The error is the detail of a 400 response.
 [[nodiscard]] std::expected<From, std::string> parse_from(std::string_view text, std::uint64_t now_ms);

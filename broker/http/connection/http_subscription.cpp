@@ -44,13 +44,6 @@ std::optional<std::uint16_t> HttpSubscription::partition() const {
   return values::split_partition(pattern.text()).number;
 }
 
-CursorContext HttpSubscription::event_context() const {
-  const CursorContext context = delivery().context();
-  // The id of a server-sent event goes back to the broker unread.
-  const bool is_full = rendering_.cursor_form == CursorForm::full || rendering_.format == Format::sse;
-  return is_full ? context : CursorContext{.baseline = context.baseline};
-}
-
 std::string HttpSubscription::event_id() const {
   const auto position = delivery().position();
   if (!position) { return delivery().finished() ? std::string(kNoMoreId) : std::string(); }

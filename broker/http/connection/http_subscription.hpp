@@ -23,8 +23,6 @@ class HttpSubscription : public Subscription {
   HttpSubscription(OpenedRead opened, Rendering rendering) : Subscription(std::move(opened)), rendering_(rendering) {}
 
   [[nodiscard]] const Rendering& rendering() const { return rendering_; }
-  /// For the cursors of the last step's events, and for those in a WebSocket's messages.
-  [[nodiscard]] CursorContext event_context() const;
   /// Like cursor(), with the rest of the plan's limit. An EventSource sends it back when it reconnects.
   [[nodiscard]] std::string event_id() const;
   /// The partition, if the read is of one among several. A client names it when it resumes by cursor.

@@ -34,7 +34,7 @@ Decision make_copy(BatchRequest& batch, const Caller& caller) {
 Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
   if (!thread->credentials().are_complete()) {
-    // This node has just started, and may not know the feature level yet.
+    // This node has just started, and may not know the epoch of cursors yet.
     const std::uint32_t timeout_ms = timeout_in(request->query, thread->limits().publish_timeout_ms);
     const Decision learnt = co_await learn_tokens(thread, timeout_ms);
     if (!learnt) { co_return to_response(learnt.error()); }
@@ -42,10 +42,10 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto before = co_await thread->status();
   std::expected<BatchRequest, Failure> batch;
   if (request->body.size() < kLongTextBytes) {
-    batch = parse_batch(*request, lineage_of(*before), thread->limits(), before->level.in_force);
+    batch = parse_batch(*request, lineage_of(*before), thread->limits());
   } else {
     auto parse = [&, limits = limits_for_later(*thread)] {
-      return parse_batch(*request, lineage_of(*before), *limits, before->level.in_force);
+      return parse_batch(*request, lineage_of(*before), *limits);
     };
     batch = co_await offload<std::expected<BatchRequest, Failure>>(*thread, std::move(parse));
   }

@@ -62,7 +62,6 @@ Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, 
   co_return response;
 }
 
-/// Below the level of removals they stay, and the first erasure at that level takes them.
 boost::asio::awaitable<std::expected<void, Failure>> remove_erased_events(std::shared_ptr<ClientSession> session,
                                                                           RemovalRequest asked) {
   while (true) {
@@ -72,10 +71,8 @@ boost::asio::awaitable<std::expected<void, Failure>> remove_erased_events(std::s
           "the key has left the state, but too many removed events await their erasure; "
           "run `weir purge`, which takes the rest of its events";
     }
-    if (!removed && removed.error().kind != FailureKind::older_members) {
-      co_return std::unexpected(std::move(removed.error()));
-    }
-    if (!removed || !removed->next) { co_return std::expected<void, Failure>(); }
+    if (!removed) { co_return std::unexpected(std::move(removed.error())); }
+    if (!removed->next) { co_return std::expected<void, Failure>(); }
     std::get<RemovalQuery::ByKey>(asked.query.events).rest = std::move(removed->next);
   }
 }
@@ -95,8 +92,7 @@ Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std:
   const Written written = co_await write_for(*connection, erasure, timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   if (const auto* const refused = std::get_if<wire::Refused>(&*written)) {
-    const bool stands =
-        refused->kind == wire::RefusalKind::conflict || refused->kind == wire::RefusalKind::level_too_low;
+    const bool stands = refused->kind == wire::RefusalKind::conflict;
     co_return stands ? std::move(refusal) : to_response(failure_of(*refused, Retry::safe));
   }
   const wire::TopicSettings& own = std::get<wire::TopicChanged>(*written).settings;

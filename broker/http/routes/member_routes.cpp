@@ -54,8 +54,6 @@ Problem problem_of_change(const ChangeRefusal& refusal) {
       return {.status = 409, .type = "conflict", .title = "The members stay as they are", .detail = refusal.detail};
     case ChangeRefusalKind::outcome_unknown:
       return {.status = 504, .type = "outcome-unknown", .title = "Outcome unknown", .detail = refusal.detail};
-    case ChangeRefusalKind::level_too_low:
-      return problem_of(older_members(refusal.detail));
     case ChangeRefusalKind::not_connected:  // it may be starting
     case ChangeRefusalKind::busy:
       break;

@@ -66,7 +66,7 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
       page.behind = *std::move(step);
       break;
     }
-    const CursorContext context = subscription->event_context();
+    const CursorContext context = subscription->delivery().context();
     for (const ReadEvent& event : step->events) { body->add(event, context); }
     connection->session()->traffic().events_out += step->events.size();
     held.grow_to(body->text_bytes());

@@ -121,7 +121,7 @@ void StreamBody::append_step(std::string& out, const Step& step) const {
   if (step.gap) {
     append_gap(out, *step.gap, left.transform([&](std::uint64_t count) { return count + to_come; }));
   }
-  const CursorContext context = subscription_->event_context();
+  const CursorContext context = subscription_->delivery().context();
   for (const ReadEvent& event : step.events) {
     --to_come;
     const bool is_last = step.finished && to_come == 0;

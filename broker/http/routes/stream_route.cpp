@@ -60,19 +60,6 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   head.add_header("Weir-Applied", std::to_string(start.last_position.value));
 }
 
-/// The head is written before a gap that may have been found already.
-std::string head_cursor(const HttpSubscription& subscription) {
-  CursorContext context = subscription.context_at_start();
-  // The JavaScript client of 92a7117 makes the cursor behind a gap of this one, by replacing its last digits. Without
-  // any, it would meet the gap again and again. A reader that has come with known losses needs no copy of them.
-  const Rendering& rendering = subscription.rendering();
-  const bool has_resumed = subscription.delivery().has_resumed();
-  if (rendering.format == Format::ndjson && rendering.cursor_form == CursorForm::plain && has_resumed) {
-    context.known_losses = {};
-  }
-  return subscription.cursor(context);
-}
-
 Response stream_head(Format format, const NodeStatus& status) {
   Response head{.content_type = std::string(content_type_of(format))};
   head.add_header("X-Accel-Buffering", "no").add_header("Weir-Node", node_header(status));
@@ -90,7 +77,8 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
   }
   if (plan.mode == Mode::replay) {
     add_end_of_replay(head, subscription);
-  } else if (const std::string cursor = head_cursor(subscription); !cursor.empty()) {
+  } else if (const std::string cursor = subscription.cursor(subscription.context_at_start()); !cursor.empty()) {
+    // The head is written before a gap that may have been found already.
     head.add_header("Weir-Cursor", cursor);
   }
   return head;

@@ -282,7 +282,7 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
   const auto settled = co_await settle_quota(connection, asked, options->timeout_ms);
   if (!settled) { co_return to_response(settled.error()); }
-  const Written written = co_await write_topic_change(connection, asked, options->timeout_ms);
+  const Written written = co_await write_for(*connection, asked, options->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (!std::holds_alternative<wire::Refused>(outcome)) {

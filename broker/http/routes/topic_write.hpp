@@ -1,4 +1,4 @@
-// Writes a change of a topic in a form that the cluster's feature level has. Runs on the connection's net thread.
+// Completes a change of a topic from its request and the cluster's state. Runs on the connection's net thread.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,8 @@ namespace weir::broker::http {
 boost::asio::awaitable<Decision> add_condition(std::shared_ptr<NetThread> thread, const Request& request,
                                                wire::TopicChange& asked, std::uint32_t timeout_ms);
 
-/// Adds to the change what `body` says of Kafka's configs, unless the topic has those already: then it needs no feature
-/// level. The caller awaits this, and keeps `body` and `asked`.
+/// Adds to the change what `body` says of Kafka's configs, unless the topic has those already.
+/// The caller awaits this, and keeps `body` and `asked`.
 boost::asio::awaitable<std::expected<void, Failure>> add_kafka_configs(std::shared_ptr<NetThread> thread,
                                                                        std::string_view body, wire::TopicChange& asked,
                                                                        std::uint32_t timeout_ms);
@@ -28,12 +28,8 @@ boost::asio::awaitable<Decision> guard_omissions(std::shared_ptr<NetThread> thre
                                                  wire::TopicChange& asked, ChangeOptions options);
 
 /// Only an admin may change a quota, or remove defaults that have one. A quota that the pattern has already is dropped
-/// from the change, which then needs neither that right nor a feature level. The caller keeps `asked`.
+/// from the change, which then does not need that right. The caller keeps `asked`.
 boost::asio::awaitable<Decision> settle_quota(std::shared_ptr<Connection> connection, wire::TopicChange& asked,
                                               std::uint32_t timeout_ms);
-
-/// Below Level::retained_ids, `"dedup":"retained"` is stored as not set, unless compaction would make that an hour.
-boost::asio::awaitable<Written> write_topic_change(std::shared_ptr<Connection> connection, wire::TopicChange asked,
-                                                   std::uint32_t timeout_ms);
 
 }  // namespace weir::broker::http

@@ -86,7 +86,6 @@ void WebSocket::start(const Request& request, const std::optional<std::string>& 
     negotiated_.packing = deflate->packing;
     reader_.accept_compressed();
   }
-  negotiated_.cursor_form = cursor_form_of(request);
   if (subprotocol == Subprotocol::cloud_events) { cloud_ = std::make_unique<CloudMessages>(request, name); }
   if (auto operation = subscription_in_url(request, name, subprotocol, thread_->limits(), wall_clock_ms())) {
     sign_in_.then = std::make_unique<WsOperation>(*std::move(operation));
@@ -108,7 +107,7 @@ asio::awaitable<void> WebSocket::run() {
       continue;
     }
     const bool is_open = co_await wire_->readable();
-    if (is_open && (node_.is_stale || node_.lineage.epoch.empty())) { co_await refresh_status(); }
+    if (is_open && node_.lineage.epoch.empty()) { co_await refresh_status(); }
     if (!is_open || !read_frames()) { end(); }
   }
   co_await finish_closing();
@@ -137,7 +136,7 @@ void WebSocket::end_sending_if_due() {
 
 asio::awaitable<void> WebSocket::refresh_status() {
   const auto status = co_await thread_->status();
-  node_ = {.name = status->name, .lineage = lineage_of(*status), .level = status->level.in_force, .is_stale = false};
+  node_ = {.name = status->name, .lineage = lineage_of(*status)};
 }
 
 bool WebSocket::reading_pauses() const {
@@ -275,7 +274,6 @@ void WebSocket::tick(Clock::time_point now) {
     return end();
   }
   check_visitor(now);
-  node_.is_stale = node_.level < wire::Level::marks;
   if (std::exchange(refused_, false)) { may_read_.notify(); }
   if (now - renewed_at_ >= std::chrono::milliseconds(limits.heartbeat_ms)) {
     renewed_at_ = now;

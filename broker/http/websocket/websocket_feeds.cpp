@@ -17,11 +17,6 @@ namespace {
 constexpr ReadTurns::Size kTextRead{.events = 1000, .bytes = std::size_t{256} << 10U};
 constexpr ReadTurns::Size kBinaryRead{.events = 4096, .bytes = std::size_t{256} << 10U};
 
-/// The cursor for a control message, in the form that the client has asked for.
-std::string message_cursor(const HttpSubscription& subscription) {
-  return subscription.cursor(subscription.event_context());
-}
-
 /// Appends a frame of weir.json.v1 for each event.
 void append_events(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events, const EventShape& shape) {
   constexpr std::size_t kMembers = 256;
@@ -52,7 +47,6 @@ void WebSocket::handle(WsSubscribe operation) {
         operation.rid, operation.sid, {.kind = FailureKind::quota, .detail = detail, .limit = Limit::subscriptions}});
   } else {
     if (cloud_) { operation.plan.data = DataForm::cloud_event; }
-    if (negotiated_.cursor_form == CursorForm::full) { operation.plan.cursor_form = CursorForm::full; }
     auto feed = feeds_.add(operation.sid, operation.credit);
     spawn(open_feed(std::move(feed), std::move(operation)));
   }
@@ -85,7 +79,7 @@ asio::awaitable<void> WebSocket::open_feed(std::shared_ptr<Feed> feed, WsSubscri
     co_return;
   }
   const HttpSubscription& subscription = **opened;
-  std::string subscribed = subscribed_frame(operation.sid, message_cursor(subscription), node_.name);
+  std::string subscribed = subscribed_frame(operation.sid, subscription.cursor(), node_.name);
   if (const auto partition = subscription.partition()) {
     add_last_member(subscribed, "partition", std::to_string(*partition));
   }
@@ -148,7 +142,7 @@ void WebSocket::send(const Feed& feed, const Step& step) {
                 is_alone ? WsWire::When::now : WsWire::When::with_others);
   }
   if (sends_cursor) {
-    const std::string cursor = message_cursor(subscription);
+    const std::string cursor = subscription.cursor();
     answer(step.finished ? control_frame("finished", feed.sid(), caught_up_members(cursor))
                          : control_frame("caught-up", feed.sid(), feeds_.caught_up(cursor)));
   }
@@ -169,7 +163,7 @@ void WebSocket::fail(const Feed& feed, const Failure& failure) {
 std::string_view WebSocket::encode(const Feed& feed, std::span<const ReadEvent> events, std::string& buffer) {
   const HttpSubscription& subscription = *feed.subscription();
   EventShape shape{subscription.epoch(), subscription.rendering().data, ShowCursor::yes};
-  if (const CursorContext own = subscription.event_context(); own.matters_at(events.front().position)) {
+  if (const CursorContext own = subscription.delivery().context(); own.matters_at(events.front().position)) {
     shape.context = own;
   }
   // A cursor with a context is this reader's own.
@@ -198,7 +192,7 @@ std::string WebSocket::goaway_frame() {
   JsonObject places(cursors);
   for (const auto& [sid, feed] : feeds_.all()) {
     const HttpSubscription* const subscription = feed->subscription();
-    places.text_or_null(std::to_string(sid), subscription != nullptr ? message_cursor(*subscription) : std::string{});
+    places.text_or_null(std::to_string(sid), subscription != nullptr ? subscription->cursor() : std::string{});
   }
   places.end();
   std::string frame;

@@ -20,11 +20,9 @@ void WebSocket::handle_message(std::string_view message, FrameKind kind) {
     close(CloseCode::unknown_data, "binary messages need the subprotocol weir.bin.v1");
   } else if (cloud_) {
     perform(cloud_->parse(message, thread_->limits()));
+  } else if (message.size() < kLongTextBytes) {
+    perform(parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage));
   } else {
-    if (message.size() < kLongTextBytes) {
-      WsOperation operation = parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage, node_.level);
-      if (!needs_level_check(operation)) { return perform(std::move(operation)); }
-    }
     is_parsing_ = true;
     spawn(handle_later(std::string(message)));
   }
@@ -32,34 +30,14 @@ void WebSocket::handle_message(std::string_view message, FrameKind kind) {
 
 asio::awaitable<void> WebSocket::handle_later(std::string text) {
   auto parse = [message = std::string_view(text), limits = limits_for_later(*thread_), node = node_] {
-    return parse_operation(message, *limits, wall_clock_ms(), node.lineage, node.level);
+    return parse_operation(message, *limits, wall_clock_ms(), node.lineage);
   };
   WsOperation operation = co_await offload<WsOperation>(*thread_, std::move(parse));
-  if (needs_level_check(operation)) {
-    const Decision allowed = co_await check_level();
-    const auto rid = std::get<WsPublish>(operation).receipt.rid;
-    if (!allowed) { operation = WsRefused{.rid = rid, .sid = {}, .failure = allowed.error()}; }
-  }
   if (!is_closing()) { perform(std::move(operation)); }
   message_share_.release();
   is_parsing_ = false;
   may_read_.notify();
   leave_if_answered();
-}
-
-bool WebSocket::needs_level_check(const WsOperation& operation) const {
-  const auto* const publish = std::get_if<WsPublish>(&operation);
-  return publish != nullptr && publish->hold_ttl_ms && node_.level < wire::Level::held_keys;
-}
-
-/// The level may have risen since the connection began, and this node may not have applied that yet.
-asio::awaitable<Decision> WebSocket::check_level() {
-  const Decision is_current = co_await pass_barrier(thread_, thread_->limits().publish_timeout_ms);
-  if (!is_current) { co_return is_current; }
-  const auto refused = co_await thread_->gateway().call(&Node::refuse_below, wire::Level::held_keys);
-  if (refused) { co_return std::unexpected(failure_of(*refused, Retry::safe)); }
-  node_.is_stale = true;
-  co_return Decision{};
 }
 
 void WebSocket::perform(WsOperation&& operation) {

@@ -35,7 +35,6 @@ namespace asio = boost::asio;
 struct Negotiated {
   Subprotocol subprotocol = Subprotocol::unnamed;
   Packing packing = Packing::none;
-  CursorForm cursor_form = CursorForm::plain;  ///< for all subscriptions
 };
 
 /// How long a client may take to send its token, and the longest message until then, besides a signed token.
@@ -115,10 +114,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
 
   // --- requests (websocket_requests.cpp)
   void handle_message(std::string_view message, FrameKind kind);
-  /// For a message that is long, or asks for a hold before the level is known to allow that.
+  /// For a message that is long.
   asio::awaitable<void> handle_later(std::string text);
-  [[nodiscard]] bool needs_level_check(const WsOperation& operation) const;
-  asio::awaitable<Decision> check_level();
   void handle_binary(raft::Bytes message);
   /// All operations of all subprotocols come through here.
   void perform(WsOperation&& operation);
@@ -188,8 +185,6 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   struct NodeFacts {
     std::string name = {};
     Lineage lineage = {};
-    wire::Level level = {};
-    bool is_stale = true;  ///< the level may have risen, as connections outlast an upgrade
   };
 
   std::shared_ptr<NetThread> thread_;

@@ -248,7 +248,7 @@ WsOperation parse_lease(const Frame& frame, std::string_view op, const HttpLimit
   return WsCommit{frame.rid, *std::move(change), limits.publish_timeout_ms};
 }
 
-WsOperation parse_batch(const Frame& frame, const Lineage& lineage, const HttpLimits& limits, wire::Level level) {
+WsOperation parse_batch(const Frame& frame, const Lineage& lineage, const HttpLimits& limits) {
   const auto known =
       only_members(frame, " op rid publish commit expect idempotency_key next next_lease claim_id max_bytes data ");
   if (!known) { return frame.refuse(bad_request(known.error())); }
@@ -259,7 +259,7 @@ WsOperation parse_batch(const Frame& frame, const Lineage& lineage, const HttpLi
   }
   const auto next = next_members(frame);
   if (!next) { return frame.refuse(bad_request(next.error())); }
-  auto batch = batch_of(frame.members, key->value_or(""), lineage, limits, {}, *next, level);
+  auto batch = batch_of(frame.members, key->value_or(""), lineage, limits, {}, *next);
   if (!batch) { return frame.refuse(std::move(batch.error())); }
   return WsBatch{frame.rid, *std::move(batch)};
 }
@@ -350,7 +350,7 @@ ReadQuery websocket_plan(const HttpLimits& limits) {
 }
 
 WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limits, std::uint64_t now_ms,
-                            const Lineage& lineage, wire::Level level) {
+                            const Lineage& lineage) {
   auto frame = take_apart(frame_text, limits.json_depth_max + 1);
   if (!frame) {
     // Only a batch may be deeper.
@@ -374,7 +374,7 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   if (*op == "commit") { return parse_commit(*frame, lineage, limits); }
   if (*op == "claim") { return parse_claim(*frame, lineage, limits, now_ms); }
   if (*op == "renew" || *op == "nack") { return parse_lease(*frame, **op, limits); }
-  if (*op == "batch") { return parse_batch(*frame, lineage, limits, level); }
+  if (*op == "batch") { return parse_batch(*frame, lineage, limits); }
   if (*op == "ping") { return WsPing{frame->rid}; }
   if (*op == "auth") { return parse_auth(*frame); }
   return frame->refuse(bad_request(

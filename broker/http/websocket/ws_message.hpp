@@ -81,9 +81,9 @@ struct WsRefused {
 using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsClaim, WsBatch, WsUnsubscribe, WsAuth,
                                  WsPing, WsRefused, wire::PublishMessage>;
 
-/// `now_ms`: for `from=1h`. `lineage`: for the cursors of commits. `level`: as for parse_batch().
+/// `now_ms`: for `from=1h`. `lineage`: for the cursors of commits.
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,
-                                          const Lineage& lineage = {}, wire::Level level = {});
+                                          const Lineage& lineage = {});
 /// Publishes this event, whose topic is not checked yet. `expected`: the topic's next offset, if that matters.
 [[nodiscard]] WsOperation publish_of(EventInput&& event, std::optional<std::uint64_t> rid,
                                      std::optional<Offset> expected);

@@ -256,7 +256,7 @@ asio::awaitable<Places> look_up(Call call, std::vector<Place> places) {
     place.has_topic = next->count > 0;
     place.info = (next++)->info;
   }
-  Places all{.all = std::move(places), .applied = found.applied, .level = found.level};
+  Places all{.all = std::move(places), .applied = found.applied};
   co_return all;
 }
 

@@ -88,7 +88,6 @@ struct Place {
 struct Places {
   std::vector<Place> all;
   Position applied = {};
-  wire::Level level = wire::Level::first;
 };
 /// Fills in the places, or their errors. A node may be behind, so it catches up before it says that there is no such
 /// partition. If it cannot, the error is NOT_LEADER_OR_FOLLOWER.

@@ -104,7 +104,7 @@ class Fetching {
         const PartitionRead::Limits limits{
             .bytes = std::min(as_size(asked_[i]->bytes_max), before + total - std::min(total, bytes_)),
             .first = bytes_ == 0 ? room.first : 0};
-        place.error = co_await reads_[i].read(place.info.next_offset, limits, places_.level);
+        place.error = co_await reads_[i].read(place.info.next_offset, limits);
       }
       bytes_ += records.size() - before;
       // Records that were read go out. The next fetch meets the error again.

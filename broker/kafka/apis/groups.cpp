@@ -242,9 +242,6 @@ Served serve(Call call, OffsetCommitRequest request) {
   if (may_be_late) { fail_remaining(places, Error::not_coordinator); }
   wire::KafkaChange commit = commit_of(wire::KafkaAction::commit, request, places);
   commit.term = status.term;
-  if (status.level.in_force < wire::Level::kafka_commits) {
-    for (wire::KafkaOffset& each : commit.offsets) { each.leader_epoch = -1; }
-  }
   Error error = Error::none;
   const bool is_of_member = !commit.offsets.empty() && !request.member_id.empty();
   if (!commit.offsets.empty()) { error = co_await change_group(call, std::move(commit)); }

@@ -176,17 +176,12 @@ asio::awaitable<Listed> list_all(Call call) {
   return encode_response(header, response);
 }
 
-[[nodiscard]] Refusal check_coordinator_key(const Call& call, const LevelStatus& level, std::int8_t kind,
-                                            const std::string& key) {
+[[nodiscard]] Refusal check_coordinator_key(const Call& call, std::int8_t kind, const std::string& key) {
   if (kind == FindCoordinatorRequest::kOfGroup) {
     return {.error = call.authorizes(wire::Verb::group, key) ? Error::none : Error::group_authorization_failed};
   }
   if (kind != FindCoordinatorRequest::kOfTransaction) {
     return {.error = Error::invalid_request, .text = "only groups and transactions have coordinators"};
-  }
-  // Unless a member holds it back, the level is about to rise.
-  if ((level.held_back.empty() ? level.known : level.in_force) < wire::Level::transactions) {
-    return no_transactions_yet();
   }
   Refusal refusal = check_transactional_id(call, key);
   // librdkafka retries all but failed authorizations, and Java's client shows the text only with this one.
@@ -238,11 +233,10 @@ Served serve(Call call, MetadataRequest request) {
 Served serve(Call call, FindCoordinatorRequest request) {
   const bool is_current = co_await catch_up(call);
   if (!is_current) { co_return call.connection->leave(); }
-  // The thread's copy may be older than the level, and clients do not retry that refusal.
   const NodeStatus status = co_await call.gateway().call(&Node::status);
   const Cluster cluster = cluster_of(status);
   const auto find = [&](const std::string& key) {
-    return coordinator_for(cluster, key, check_coordinator_key(call, status.level, request.kind, key));
+    return coordinator_for(cluster, key, check_coordinator_key(call, request.kind, key));
   };
   FindCoordinatorResponse response;
   response.one = find(request.key);

@@ -67,8 +67,7 @@ PartitionRead::PartitionRead(Call call, std::string partition, Offset from, std:
   }
 }
 
-asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits, wire::Level level) {
-  marks_ids_ = level >= wire::Level::copied_ids;
+asio::awaitable<Error> PartitionRead::read(Offset end, Limits limits) {
   Error error = Error::none;
   is_full_ = false;
   if (cursor_.next < end && !cursor_.selector) { error = co_await start(); }
@@ -132,7 +131,7 @@ Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
     // Retention has overtaken the read. The next fetch says so.
     if (event.offset != cursor_.next && !batch.has_holes) { return Error::not_leader_or_follower; }
     Record& record = records.of(*event.entry, event.ordinal, event.time_ms);
-    if (marks_ids_) { mark.add_to(record); }
+    mark.add_to(record);
     is_full_ =
         !writer_.add(event.offset, record, records_.empty() ? std::max(limits.bytes, limits.first) : limits.bytes);
     if (is_full_) { break; }

@@ -25,7 +25,7 @@ class PartitionRead {
     std::size_t first = 0;  ///< the same for its first record, which could otherwise never be fetched
   };
   /// Adds the records up to the offset `end`, which this node has applied, or as many as fit. May be called again.
-  boost::asio::awaitable<Error> read(Offset end, Limits limits, wire::Level level);
+  boost::asio::awaitable<Error> read(Offset end, Limits limits);
   /// The offset behind what it has read.
   [[nodiscard]] Offset next() const { return cursor_.next; }
   [[nodiscard]] bool has_records() const { return has_records_; }
@@ -42,7 +42,6 @@ class PartitionRead {
   FetchCursor cursor_;  ///< without a selector until the offset is found
   std::string& records_;
   BatchWriter writer_;
-  bool marks_ids_ = false;  ///< not before all members know the mark: they would store it
   bool has_records_ = false;
   bool is_full_ = false;
 };

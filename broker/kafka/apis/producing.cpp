@@ -29,10 +29,6 @@ constexpr std::size_t kBytesPerResult = 256;
   } else if (by_cluster.kind == wire::RefusalKind::malformed) {
     // Of the batches that this port has read, apply calls only those malformed that a compacted topic cannot take.
     refusal.records = records_without_key(batch);
-  } else if (by_cluster.kind == wire::RefusalKind::level_too_low && batch.topics().front() == kStagingTopic) {
-    refusal = no_transactions_yet();
-  } else if (by_cluster.kind == wire::RefusalKind::level_too_low && batch.event_count() > wire::kBatchEventsMax) {
-    refusal.error = Error::message_too_large;
   }
   return refusal;
 }

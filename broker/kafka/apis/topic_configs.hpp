@@ -31,7 +31,7 @@ struct ConfigChange {
   std::optional<wire::TopicChange> settings;
   wire::KafkaChange notes;
 
-  /// Both as one change, from Level::topic_configs on.
+  /// Both in one entry, so that no topic is ever compacted without its lag.
   [[nodiscard]] wire::TopicChange joined() const;
 };
 

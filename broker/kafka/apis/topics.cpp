@@ -52,22 +52,6 @@ asio::awaitable<std::size_t> count_voters(Call call) {
   co_return static_cast<std::size_t>(std::ranges::count(status->members, wire::MemberKind::voter, &MemberStatus::kind));
 }
 
-/// In one entry, so that no topic is ever compacted without its lag. Older members need two, the settings first.
-asio::awaitable<Refusal> make_changes(Call call, ConfigChange change, bool has_notes) {
-  const auto status = co_await call.thread().status();
-  Refusal refusal;
-  if (status->level.in_force >= wire::Level::topic_configs) {
-    WriteRequest joined(change.joined());
-    refusal = co_await make_change(call, std::move(joined));
-    co_return refusal;
-  }
-  if (change.settings) { refusal = co_await make_change(call, *std::move(change.settings)); }
-  if (refusal.error == Error::none && (has_notes || !change.notes.configs.empty())) {
-    refusal = co_await make_change(call, std::move(change.notes));
-  }
-  co_return refusal;
-}
-
 [[nodiscard]] std::vector<ConfigEdit> edits_of(const std::vector<ConfigValue>& configs) {
   std::vector<ConfigEdit> edits;
   edits.reserve(configs.size());
@@ -112,7 +96,8 @@ asio::awaitable<Refusal> create_topic(Call call, CreateTopicsRequest::Topic aske
   settings.action = wire::TopicAction::create;
   settings.unsets_compact = false;
   settings.partitions = static_cast<std::uint16_t>(partitions);
-  co_return co_await make_changes(call, *std::move(change), false);
+  WriteRequest joined(change->joined());
+  co_return co_await make_change(call, std::move(joined));
 }
 
 asio::awaitable<Refusal> add_partitions(Call call, CreatePartitionsRequest::Topic asked, bool only_validates) {
@@ -141,7 +126,8 @@ asio::awaitable<Refusal> alter_topic(Call call, ResourceWith<ConfigEdit> asked, 
   const std::size_t voters = co_await count_voters(call);
   auto change = change_configs(*topic, asked.configs, others, call.thread().limits(), voters);
   if (!change || only_validates) { co_return change ? Refusal() : change.error(); }
-  co_return co_await make_changes(call, *std::move(change), !topic->kafka_configs.empty());
+  WriteRequest joined(change->joined());
+  co_return co_await make_change(call, std::move(joined));
 }
 
 Served alter_topics(Call call, IncrementalAlterConfigsRequest request, Others others) {

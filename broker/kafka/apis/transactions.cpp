@@ -46,8 +46,6 @@ namespace {
       return Error::coordinator_load_in_progress;
     case wire::RefusalKind::no_topic:
       return Error::unknown_topic_or_partition;
-    case wire::RefusalKind::level_too_low:
-      return no_transactions_yet().error;
     case wire::RefusalKind::conflict:
     case wire::RefusalKind::malformed:
       return action == wire::KafkaAction::stage_offsets ? Error::invalid_group_id : Error::invalid_request;
@@ -131,11 +129,6 @@ asio::awaitable<std::vector<Place>> open_missing_topics(Call call, std::vector<P
 }
 
 }  // namespace
-
-Refusal no_transactions_yet() {
-  return {.error = Error::cluster_authorization_failed,
-          .text = "transactions need feature level 6; finish the upgrade of this weir cluster"};
-}
 
 Refusal check_transactional_id(const Call& call, std::string_view id) {
   if (id.empty() || id.size() > wire::kKafkaNameBytesMax || id.contains('\0')) {

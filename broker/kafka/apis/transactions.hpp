@@ -9,8 +9,6 @@
 
 namespace weir::broker::kafka {
 
-/// For a cluster below Level::transactions. Clients give up at once with this code, and show the text.
-[[nodiscard]] Refusal no_transactions_yet();
 /// Its error is none if the id is valid, and the caller may use it.
 [[nodiscard]] Refusal check_transactional_id(const Call& call, std::string_view id);
 /// Writes a change of this producer's transaction, with what the connection has observed of it.

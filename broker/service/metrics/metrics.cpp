@@ -159,8 +159,7 @@ void add_packs(MetricsText& out, const PackCounters& packs) {
   out.counter("weir_packs_differing_total", "Comparisons in which the contents differed.", packs.differing);
   out.gauge("weir_log_unpacked_bytes", "Size of the log that this node needs and has not packed.",
             packs.unpacked_bytes);
-  out.gauge("weir_log_unpacked_bytes_max", "Beyond this size, publishes are refused. 0 below feature level 5.",
-            packs.unpacked_bytes_max);
+  out.gauge("weir_log_unpacked_bytes_max", "Beyond this size, publishes are refused.", packs.unpacked_bytes_max);
   out.gauge("weir_throttle_bytes_per_second", "What publishers may send while packing is behind. 0: no limit.",
             packs.backpressure.bytes_per_s);
   out.gauge_seconds("weir_erasure_waiting_seconds",

@@ -66,7 +66,6 @@ Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
       left_(plan_.limit),
       lifecycle_(start.lifecycle),
       client_position_(start.last_position),
-      dates_losses_(start.dates_losses),
       is_placed_(is_placed_at(plan.from, start)),
       has_resumed_(std::holds_alternative<FromCursor>(plan.from)),
       has_one_topic_(plan.single_topic().has_value()),
@@ -97,13 +96,12 @@ Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
 
 CursorContext Delivery::context() const {
   // Without their date, known losses would hide later ones.
-  const bool is_dated = dates_losses_ && known_losses_.as_of != raft::Index{};
+  const bool is_dated = known_losses_.as_of != raft::Index{};
   return {.baseline = baseline_, .known_losses = is_dated ? known_losses_ : wire::KnownLosses{}};
 }
 
 CursorContext Delivery::context_behind_gap() const {
-  return {.baseline = baseline_,
-          .known_losses = dates_losses_ ? known_losses_ : wire::KnownLosses{.to = known_losses_.to}};
+  return {.baseline = baseline_, .known_losses = known_losses_};
 }
 
 std::optional<std::uint64_t> Delivery::left() const {
@@ -221,7 +219,6 @@ Step Delivery::take(const Pushed& pushed, std::uint64_t now_ms, Room room) {
   batch.next = state_;
   batch.next.after = pushed.to;
   batch.up_to_date = !pushed.has_more && !pushed.is_last;
-  batch.dates_losses = pushed.dates_losses;
   batch.stale_before = pushed.stale_before;
   batch.lifecycle = lifecycle_;
   if (pushed.topic != nullptr && has_one_topic_) {
@@ -258,7 +255,6 @@ Step Delivery::advance(const ReadBatch& batch, const Offer& offer, std::uint64_t
   single_ = single_ && !batch.spans_partitions;
   applied_at_start_ = std::max(applied_at_start_, batch.complete_at);
   known_losses_ = batch.next.known_losses;
-  dates_losses_ = dates_losses_ || batch.dates_losses;
   if (const auto& removed = batch.removed) {
     state_ = batch.next;
     step.gap = pass_removed(*removed);

@@ -59,7 +59,6 @@ class Delivery {
   [[nodiscard]] CursorContext context() const;
   [[nodiscard]] const ReadScope& plan() const { return plan_; }
   /// The read began at a cursor.
-  [[nodiscard]] bool has_resumed() const { return has_resumed_; }
   /// The position for cursors: the reader has seen everything up to it. nullopt if no position can express what is
   /// still wanted: the read waits for a future offset or time, or began in the middle of a log entry.
   /// Backward, the reader has seen everything from it on.
@@ -142,7 +141,6 @@ class Delivery {
   Position filtered_to_;              ///< of the last event that the filter has rejected
   std::uint32_t passed_count_ = 0;    ///< events in the last step, wanted or not
   std::optional<LossCause> removal_;  ///< yet to be reported
-  bool dates_losses_;                 ///< the feature level allows them in cursors
   bool is_placed_;                    ///< see position()
   bool has_resumed_;
   bool has_one_topic_;  ///< as the selector says, which a push then need not fetch from memory

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "broker/core/members/level_gate.hpp"
+
 namespace weir::broker {
 
 boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_ptr<NetThread> thread,
@@ -10,6 +12,10 @@ boost::asio::awaitable<std::expected<void, Failure>> pass_barrier(std::shared_pt
   const bool confirmed = co_await thread->gateway().call(&Node::barrier, timeout_ms);
   if (confirmed) { co_return std::expected<void, Failure>{}; }
   const auto status = co_await thread->status();
+  if (const auto holders = below_served(status->level.held_back); !holders.empty()) {
+    co_return std::unexpected(older_members("this release serves from feature level " + to_string(wire::kLevelServed) +
+                                            " on, and the cluster is held back by " + to_text(holders)));
+  }
   std::string why = "no leader confirmed to " + status->name + " in time what is committed; last contact " +
                     std::to_string(status->contact.silent_ms) + " ms ago";
   if (!status->contact.missing_because.empty()) { why += "; " + status->contact.missing_because; }
@@ -25,7 +31,7 @@ boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(std::s
   NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (status.caught_up) { co_return std::expected<void, Failure>{}; }
   auto passed = co_await pass_barrier(thread, timeout_ms);
-  if (passed) { co_return passed; }
+  if (passed || passed.error().kind == FailureKind::older_members) { co_return passed; }
   status = co_await thread->gateway().call(&Node::status);
   if (!status.leader) { co_return passed; }
   co_return std::unexpected(behind(status.name + " has just started and is applying its log, at entry " +

@@ -88,7 +88,7 @@ class EachPublisher {
   void refuse_from(std::uint32_t culprit, const Failure& exceeded);
   void refuse_behind_last();
   void refuse_beyond_quota(const wire::Refused& no_capacity);
-  void find_conflicts(wire::Level level);
+  void find_conflicts();
   [[nodiscard]] bool is_long() const { return events_.bytes().size() >= kLongTextBytes; }
 
   std::shared_ptr<ClientSession> session_;
@@ -211,10 +211,9 @@ boost::asio::awaitable<Decision> EachPublisher::find_refused(wire::Refused refus
   // What remains depends on the events together: their ids may need too much memory, or be the same.
   Decision read = co_await read_topics();
   if (!read) { co_return read; }
-  const auto status = co_await session_->thread()->status();
   auto work = [&] {
     if (refused.kind == wire::RefusalKind::quota) { refuse_beyond_quota(refused); }
-    find_conflicts(status->level.in_force);
+    find_conflicts();
     refuse_behind_last();
     return Decision{};
   };
@@ -295,7 +294,7 @@ void EachPublisher::refuse_beyond_quota(const wire::Refused& no_capacity) {
   }
 }
 
-void EachPublisher::find_conflicts(wire::Level level) {
+void EachPublisher::find_conflicts() {
   std::map<std::tuple<std::string_view, std::string_view, std::string_view>, std::uint32_t> firsts;
   std::map<std::uint32_t, wire::Hash128> contents;  // of those firsts whose id came again
   for (const std::uint32_t ordinal : candidates()) {
@@ -304,8 +303,12 @@ void EachPublisher::find_conflicts(wire::Level level) {
     const auto key = std::tuple(topic, events_.source(ordinal), events_.id(ordinal));
     const std::uint32_t first = firsts.try_emplace(key, ordinal).first->second;
     if (first == ordinal) { continue; }
-    if (!contents.contains(first)) { contents.emplace(first, remembered_content(events_.event(first), level)); }
-    if (!is_same_content(contents.at(first), events_.event(ordinal), level)) { conflicts_.emplace(ordinal, first); }
+    if (!contents.contains(first)) {
+      contents.emplace(first, remembered_content(events_.event(first), wire::kLevelServed));
+    }
+    if (!is_same_content(contents.at(first), events_.event(ordinal), wire::kLevelServed)) {
+      conflicts_.emplace(ordinal, first);
+    }
   }
 }
 

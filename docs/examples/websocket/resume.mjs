@@ -17,7 +17,7 @@ function handle(message) {
 }
 
 function connect() {
-  const socket = new WebSocket(`ws://${servers[attempts++ % servers.length]}/v1/ws?prefer=full-cursors`);
+  const socket = new WebSocket(`ws://${servers[attempts++ % servers.length]}/v1/ws`);
   const send = (message) => socket.send(JSON.stringify(message));
   // A connection can die without closing, and this API does not show the broker's pings. So it sends its own.
   let silentRounds = 0;

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from api_case import WAIT, ApiCase, Json, data_of, progress_of, seconds_of, time_at
+from api_case import WAIT, ApiCase, Json, data_of, progress_of, seconds_of
 from cluster import Cluster, wait_until
 from websocket_client import WebSocket
 
@@ -233,34 +233,6 @@ class Claims(ApiCase):
         self.assertAlmostEqual(seconds_of(first["due"]), time.time() + 3600, delta=600)
         self.assert_has(second, events=1, reason="given back", offset=2, id=None, key=None)
         self.assert_has(third, events=1, reason="lease expired", offset=4)
-
-
-class BelowLevelFive(ApiCase):
-    def test_what_replicas_must_know_is_refused_and_the_rest_works(self) -> None:
-        cluster = Cluster(1, start=False)
-        (self.broker,) = cluster
-        self.broker.extra, cluster.start_now = ["--hold-level", "4"], True
-        self.enterContext(cluster)
-        self.create(max_deliveries=1, dead_letter="dead")
-        self.publish(["poison", *range(4)])
-        for _ in range(2):
-            self.nack(self.claim(max=1))
-        wait_until(lambda: self.stored("dead"), 30, "there is a dead letter to replay")
-        older = (503, "urn:weir:problem:older-members")
-        for method, path, body in (
-            ("PUT", self.path(), '{"order":"key"}'),
-            ("POST", f"/v1/groups/new/claim?topic={self.topic}&order=key", None),
-            ("POST", self.path("replay"), None),
-            ("POST", f"/v1/events/{self.topic}?delay=1h", "1"),
-            ("POST", f"/v1/batch?deliver_at={time_at(time.time() + 3600)}", '{"publish":[{"topic":"a","data":1}]}'),
-        ):
-            response = self.broker.client.request(method, path, body)
-            self.assertEqual((response.status, response.json().get("type")), older, path)
-        first = self.claim(max=1, claim_id="ignored")
-        second = self.exchange(self.socket(), "claim", group=self.group, max=1, claim_id="ignored")["claim"]
-        third = self.commit(first, next=5)["next"]
-        self.assertEqual([data_of(claim) for claim in (first, second, third)], [[0], [1], [2, 3]])
-        self.assertEqual([group["group"] for group in self.ask(200, "GET", "/v1/groups")["groups"]], [self.group])
 
 
 if __name__ == "__main__":

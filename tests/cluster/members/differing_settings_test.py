@@ -6,10 +6,8 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import skips
 from cluster import Cluster, wait_until
 from commands import weir
-from releases import highest_level, needs_release, released
 
 SHORT = ["--retention-count", "2"]
 
@@ -57,25 +55,6 @@ class DifferingSettings(unittest.TestCase):
             restart_with(cluster, broker, SHORT)
         wait_until(lambda: kept(odd, "history") == 2, 20, "the new retention is in force", every_s=0.05)
         wait_until(lambda: "differs" not in warnings_of(odd), 20, "the warning is gone", every_s=0.05)
-
-    @needs_release
-    def test_a_member_of_an_older_release_states_nothing(self):
-        if highest_level(released()) >= 7:
-            skips.skip("the last release states its settings")
-        cluster = self.enterContext(Cluster(3, start=False))
-        odd, usual, old = cluster
-        odd.extra = SHORT
-        old.weir = released()
-        cluster.start_all()
-        cluster.make_leader(odd)
-        difference = "retention.count differs (n1 has 2, n2 has off)"
-        wait_until(lambda: difference in warnings_of(odd), 20, "n1 warns", every_s=0.05)
-        publish_five(old, "history")
-        self.assertIn(difference, weir("doctor", "--server", old.http_address, code=1))
-        self.assertEqual(kept(odd, "history"), 5)
-        restart_with(cluster, usual, SHORT)
-        cluster.make_leader(odd)
-        wait_until(lambda: kept(old, "history") == 2, 20, "the retention of the two is in force", every_s=0.05)
 
 
 if __name__ == "__main__":

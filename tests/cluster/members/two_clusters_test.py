@@ -7,11 +7,9 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import skips
 from broker_client import Unreachable
 from cluster import Cluster, wait_until
 from commands import weir
-from releases import highest_level, needs_release, released
 
 TOPIC = "orders/new"
 
@@ -161,22 +159,6 @@ class TwoClusters(unittest.TestCase):
             broker.peers = f"{broker.name}={broker.raft_address}"
             cluster.wait_for_leader([broker.start()])
         self.assertIn("belongs to another cluster", weir("doctor", "--server", servers(cluster), code=1))
-
-    @needs_release
-    def test_a_cluster_of_an_older_release_only_gives_a_warning(self):
-        if highest_level(released()) >= 7:
-            skips.skip("the last release gives the evidence that stops writes")
-        cluster = self.enterContext(Cluster(2, start=False))
-        new, old = cluster
-        both = new.peers
-        old.weir = released()
-        for broker in cluster:
-            broker.peers = f"{broker.name}={broker.raft_address}"
-            cluster.wait_for_leader([broker.start()])
-        new.peers = both
-        new.restart()
-        wait_for_status(new, lambda state: "cluster_warnings" in state, "it has met the other cluster")
-        wait_until_stored(new, "goes-on")
 
 
 if __name__ == "__main__":

@@ -90,11 +90,6 @@ class FirstRelease(OneBroker):
         self.start(98)
         self.check_everything()
 
-    def test_everything_in_it_is_there_while_a_rollback_is_possible(self):
-        self.broker.extra += ["--hold-level", "7"]
-        self.start(98)
-        self.check_everything(believes_clock=True)
-
     def test_everything_in_it_is_there_once_it_is_packed(self):
         self.start(98)
         served = {topic: self.broker.client.read_all(topic) for topic in OFFSETS}
@@ -112,7 +107,7 @@ class FirstRelease(OneBroker):
         self.assertTrue({topic: self.broker.client.read_all(topic) for topic in OFFSETS} == served)
         self.assertEqual(self.ask("POST", "/v1/events/paid?id=p-0&key=k0", {"n": 0}, 200)["offset"], 0)
 
-    def check_everything(self, believes_clock=False):
+    def check_everything(self):
         wait_until(lambda: self.broker.status()["level"] > 1, 10, "alone, it goes on to the newest level")
         topics = self.broker.client.get("/v1/topics").json()["topics"]
         self.assertEqual({t["topic"]: (t["first_offset"], t["next_offset"]) for t in topics}, OFFSETS)
@@ -125,8 +120,8 @@ class FirstRelease(OneBroker):
             known = self.ask("POST", f"/v1/events/paid?id=p-{n}&key=k{n}", {"n": n}, 200)
             self.assertEqual((known["offset"], known["duplicate"]), (n, True), "ids outlive their events")
         self.ask("POST", "/v1/events/paid?id=p-0", {"n": 7}, 422)
-        # It was claimed for 12 hours, which are over. From level 8 on, that counts only after the grace of this start.
-        self.ask("PUT", "/v1/ids/readings?id=claimed", None, 201 if believes_clock else 200)
+        # It was claimed for 12 hours, which are over. That counts only after the grace of this start.
+        self.ask("PUT", "/v1/ids/readings?id=claimed", None, 200)
         self.ask("POST", "/v1/events/readings?id=claimed", 1, 409)
         batch = {
             "publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}],

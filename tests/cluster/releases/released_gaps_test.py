@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Groups and cursors from below feature level 6, which do not know when they began, miss no loss after an upgrade.
-Those that the last release makes need $WEIR_RELEASED_BINARY (tests/README.md)."""
+They are made by $WEIR_RELEASED_BINARY (tests/README.md)."""
 
 import json
 import sys
@@ -8,7 +8,6 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-import skips
 from cluster import Cluster, binary, wait_until
 from releases import highest_level, released
 
@@ -33,13 +32,8 @@ class Upgrade(unittest.TestCase):
             else:
                 return found
 
-    def test_those_of_a_cluster_that_was_held_back(self):
-        self.check_upgrade(binary(), "--hold-level", "5")
-
     def test_those_of_the_release(self):
-        if highest_level(released()) >= 6:
-            skips.skip("that release dates its cursors")
-        self.check_upgrade(released())
+        self.check_upgrade(released(), "--hold-level", "5")
 
     def check_upgrade(self, weir, *flags):
         cluster = Cluster(1, weir=weir)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Groups that 92a7117 has stored resume where they were, and released clients work unchanged (FAULTS 40).
+"""Groups that 92a7117 has stored resume where they were, also in a rolling upgrade (FAULTS 40).
 
     released_groups_test.py            the tests; the rolling upgrade needs $WEIR_RELEASED_BINARY (tests/README.md)
     released_groups_test.py --store    prints testdata/released_groups.tar.xz.b64, made by $WEIR_RELEASED_BINARY
@@ -8,10 +8,8 @@
 import base64
 import collections
 import io
-import subprocess
 import sys
 import tarfile
-import tempfile
 import unittest
 from pathlib import Path
 
@@ -102,68 +100,25 @@ class Stored(Groups):
         self.check_rest(4, 5, 8, 9, 11)
 
 
-class WithReleasedClients(Groups):
-    release = "92a7117"
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        paths = ["clients/js", "clients/python", "tests/cluster/program_in_*"]
-        command = ["git", "-C", programs.ROOT, "archive", cls.release, *paths]
-        try:
-            content = subprocess.run(command, capture_output=True, check=True).stdout
-        except (OSError, subprocess.CalledProcessError):
-            skips.skip(f"this checkout lacks the history of {cls.release}")
-        directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        with tarfile.open(fileobj=io.BytesIO(content)) as archive:
-            archive.extractall(directory)
-        cls.commands = {"python": (sys.executable, directory / "tests/cluster/program_in_python.py")}
-        if programs.node():
-            cls.commands["js"] = (programs.node(), directory / "tests/cluster/program_in_javascript.mjs")
-
+class RollingUpgrade(Groups):
     def program(self, client: str, broker: Broker) -> programs.Program:
-        program = programs.Program(broker.http_address)
-        program.command = self.commands[client]
+        program = programs.clients()[client](broker.http_address)
         self.addCleanup(program.kill)
         return program
 
     def wait_until_finished(self) -> None:
         wait_until(lambda: self.shown()["lag"] == 0, 60, lambda: f"the group is done: {self.shown()}", 0.05)
 
-    def test_they_publish_subscribe_and_work(self) -> None:
-        (self.broker,) = cluster = self.enterContext(Cluster(1))
-        for client, order in zip(self.commands, (None, "key")):
-            self.group, self.topic = client, f"in/{client}"
-            self.create(order=order, max_deliveries=1, dead_letter=f"dead/{client}")
-            program = self.program(client, self.broker)
-            with open(cluster.folder / client, "w") as output:
-                program.subscribe(f"*/{client}", output)
-            program.work(self.topic, self.group, f"out/{client}", 30_000)
-            self.ask(202, "POST", f"/v1/events/{self.topic}", "never", delay="1h")
-            offsets, _ = program.publish(self.topic).communicate(b"a\npoison\nb\na\n", 60)
-            self.assertEqual(offsets.split(), [b"0", b"1", b"2", b"0"])
-            self.assertEqual(self.broker.client.publish(self.topic, "late", "late", delay="50ms").status, 202)
-            lines = [f"{self.topic} {offset} {word} {word}" for offset, word in ((0, "a"), (2, "b"), (3, "late"))]
-
-            def heard() -> list[str]:
-                return (cluster.folder / client).read_text().splitlines()
-
-            # Four events, three results and a dead letter.
-            wait_until(lambda: len(heard()) >= 8, 60, lambda: f"{client} has heard everything: {heard()}", 0.05)
-            self.wait_until_finished()
-            self.assertEqual([line for line in heard() if line.startswith("in/") and "poison" not in line], lines)
-            results = [event["data"] for event in self.stored(f"out/{client}")]
-            self.assertEqual(results if order else sorted(results), lines)
-            self.assertEqual([letter["data"] for letter in self.stored(f"dead/{client}")], ["poison"])
-
     def test_a_rolling_upgrade_with_workers(self) -> None:
         cluster = self.enterContext(Cluster(3, weir=released()))
         self.broker = cluster.wait_for_leader()
-        if level_of_the_release(cluster) < 4:
-            skips.skip("that release has no nacks")
+        if level_of_the_release(cluster) < 8:
+            skips.skip("members of that release are not upgraded one by one")
         held = self.store_group("idle", "1h")
         self.group, self.topic = "busy", "orders"
         self.create()
-        workers = [self.program(client, broker) for client in self.commands for broker in cluster.brokers[:2]]
+        clients = programs.clients().keys() - {"cpp"}
+        workers = [self.program(client, broker) for client in clients for broker in cluster.brokers[:2]]
         for worker in workers:
             worker.work(self.topic, self.group, "results", 3000)
         publisher = Publisher([broker.http_port for broker in cluster], self.topic)
@@ -191,10 +146,6 @@ class WithReleasedClients(Groups):
         self.commit(held)
         self.check_rest(8, 9, 11)
         self.check_members_agree(3)
-
-
-class WithClientsOfTheLastRelease(WithReleasedClients):
-    release = "4afec5e"
 
 
 if __name__ == "__main__":

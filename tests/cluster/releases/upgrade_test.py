@@ -4,7 +4,6 @@
 Needs $WEIR_RELEASED_BINARY, the `weir` of that release; `make upgrade` builds it.
 """
 
-import contextlib
 import json
 import subprocess
 import sys
@@ -14,26 +13,15 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
-from any_broker import AnyBroker
 from broker_client import BrokerClient, Unreachable
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from packing import PACK_SOON, wait_until_packed
 from releases import highest_level, needs_release, released
 from secrets_in_output import new_token
 from upgrading import level_of, level_of_the_release, replace
-from websocket_client import WebSocket
 from workload import Publisher, Subscriber, check_stored_once, publish_numbered
 
 TOPIC = "orders/new"
-
-
-def stripped_checkpoints(broker):
-    """Counts the checkpoints whose head says that they have no state."""
-    count = 0
-    for path in broker.data.glob("gen-*/checkpoint-*.wck"):
-        with contextlib.suppress(FileNotFoundError):
-            count += path.read_bytes()[72:80] == bytes(8)
-    return count
 
 
 class Mixture(threading.Thread):
@@ -82,6 +70,8 @@ class Upgrade(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         assert highest_level(released()) <= highest_level(binary()), "the release is newer than this build"
+        if highest_level(released()) < 8:
+            skips.skip("members of that release are not upgraded one by one (stopped_upgrade_test.py)")
 
     def cluster_of_the_release(self):
         cluster = Cluster(3, start=False)
@@ -117,7 +107,7 @@ class Upgrade(unittest.TestCase):
         with self.cluster_of_the_release() as cluster:
             cluster.start_all()
             level = level_of_the_release(cluster)
-            self.assertEqual(self.publish_order(cluster, 1).json()["id"], "order+1" if level == 1 else "order 1")
+            self.assertEqual(self.publish_order(cluster, 1).json()["id"], "order 1")
 
             def steps(publisher):
                 for broker in order(cluster):
@@ -192,75 +182,7 @@ class Upgrade(unittest.TestCase):
 
             self.under_writes(cluster, steps)
 
-    def check_level_8_is_refused(self, broker, ask):
-        older = (503, "urn:weir:problem:older-members")
-        for query in ("offset=1", "key=ann", "key=ann&dry_run=true"):
-            refused = broker.client.request("DELETE", f"/v1/events/people?{query}")
-            self.assertEqual((refused.status, refused.json()["type"]), older, query)
-        with WebSocket(broker.http_port, timeout=20 * TIME_FACTOR) as socket:
-            held = {"topic": "online", "key": "ann", "ttl": "10s", "hold": True, "data": {}}
-            socket.send_json({"op": "pub", "rid": 1, **held})
-            refused = socket.next_op("error", "ack")
-            self.assertIn(older[1], json.dumps(refused))
-        self.assertEqual(ask("GET", "/v1/topics/online").status, 404)
-
-    def test_level_7_refuses_removals_and_holds_and_writes_only_what_its_release_reads(self):
-        if highest_level(released()) != 7:
-            skips.skip("the release is not that of level 7")
-        with Cluster(3, start=False) as cluster:
-            for broker in cluster:
-                broker.extra = ["--segment-bytes", "256KiB", "--digest-every-entries", "4", "--hold-level", "7"]
-            cluster.start_all()
-            level_of_the_release(cluster)
-            brokers = AnyBroker(broker.http_port for broker in cluster)
-            self.addCleanup(brokers.close)
-
-            def ask(method, path, body=None):
-                return brokers.ask(path, body and json.dumps(body), method=method)
-
-            def use(part):
-                """All of this is stored or decided otherwise at level 8."""
-                events = [{"topic": "people", "id": f"{part}{n}", "key": "ann", "data": n} for n in range(4)]
-                for request in (
-                    ("PUT", "/v1/topics/people", {"retention": {"count": 3}, "dedup": "1h"}),
-                    ("POST", "/v1/batch", {"publish": events}),
-                    ("PATCH", "/v1/topics/people", {"dedup": "forever"}),
-                    ("POST", "/v1/batch", {"publish": [{"topic": "later", "id": part, "data": 0, "delay": "1d"}]}),
-                    ("POST", f"/v1/events/ended-{part}?id=last&key=ann&last=1", "end"),
-                    ("DELETE", f"/v1/keys/ended-{part}?key=ann"),
-                ):
-                    self.assertLess(ask(*request).status, 300, request)
-                path = "/v1/events/people?consistency=linear"
-                wait_until(lambda: len(ask("GET", path).lines()) == 4, 30, "the whole last entry is retained, alone")
-
-            def check_all_agree():
-                def agreeing():
-                    verified = ask("POST", "/v1/cluster/verify?timeout=5s").json()
-                    self.assertEqual(verified.get("differ", []), [])
-                    return len(verified.get("agree", [])) == 3
-
-                wait_until(agreeing, 60, "all members agree")
-
-            use("packed")
-            wait_until(lambda: len(ask("POST", "/v1/cluster/purge?timeout=9s").json()["erased"]) == 3, 60, "a purge")
-            use("logged")
-            self.check_level_8_is_refused(cluster.wait_for_leader(), ask)
-            before = ask("GET", "/v1/events/**?consistency=linear").lines()
-            self.assertEqual(len(before), 6)
-            for broker in cluster:
-                self.assertEqual(broker.terminate(), 0)
-                broker.weir, broker.extra = released(), broker.extra[:4]
-                broker.start()
-                cluster.wait_for_leader()
-                check_all_agree()
-            self.assertEqual(level_of(cluster), 7)
-            after = ask("GET", "/v1/events/**?consistency=linear").lines()
-            self.assertEqual(after, before)
-            use("rolled-back")
-            cluster.check_nobody_fell_over()
-
     def test_the_key_of_a_batch_with_a_token_holds_on_members_of_both_releases(self):
-        """Such a batch names its sender at every level, in columns that the release does not know."""
         with Cluster(3, start=False) as cluster:
             admin = new_token("admin")
             for broker in cluster:
@@ -286,47 +208,6 @@ class Upgrade(unittest.TestCase):
             self.assertEqual(len(leader.client.events("orders")), 6)
             cluster.check_nobody_fell_over()
 
-    def test_the_release_takes_a_snapshot_whose_old_checkpoints_have_no_state(self):
-        with Cluster(3, start=False) as cluster:
-            away, *present = cluster
-            away.weir = released()
-            for broker in cluster:
-                broker.extra = ["--segment-bytes", "1MiB", "--retention-bytes", "64KiB"]
-            # From level 5 on, old checkpoints go with the log that is packed.
-            level = min(highest_level(released()), 4)
-            present[0].extra += ["--hold-level", str(level)]
-            cluster.start_all()
-            wait_until(lambda: level_of(cluster) == level, 20, "all members are at the level that is held")
-            away.kill()
-
-            def publish_until(condition, what):
-                def holds():
-                    cluster.wait_for_leader(present).client.publish_lines("busy", [{"data": "x" * 30_000}])
-                    return all(map(condition, present))
-
-                wait_until(holds, 60, what)
-
-            publish_until(lambda broker: broker.metric("weir_raft_first_index") > 20, "the others have trimmed the log")
-            inboxes = {"publish": [{"topic": f"users/{number}/inbox", "data": number} for number in range(1000)]}
-            client = cluster.wait_for_leader(present).client
-            stored = client.request("POST", "/v1/batch", json.dumps(inboxes), {"Content-Type": "application/json"})
-            self.assertEqual(stored.status, 201, repr(stored))
-            publish_until(stripped_checkpoints, "the others have stripped checkpoints")
-            position = cluster.wait_for_leader(present).status()["position"]
-            # The leader may have begun an older snapshot for the member that is away, and would go on with it.
-            for broker in present:
-                broker.restart()
-            cluster.wait_for_position(position, present)
-            away.start()
-            cluster.wait_for_position(position)
-            self.assertGreater(away.metric("weir_snapshots_installed_total"), 0)
-            away.kill()
-            away.start()
-            cluster.wait_for_position(position)
-            self.assertGreater(stripped_checkpoints(away), 0)
-            self.assertEqual(away.client.get("/v1/events/users/7/inbox").json()["data"], 7)
-            cluster.check_nobody_fell_over()
-
     def test_snapshots_pass_between_the_releases_in_both_directions(self):
         for sender, receiver in ((binary(), released()), (released(), binary())):
             with self.subTest(sender=sender), Cluster(3, start=False, weir=sender) as cluster:
@@ -348,8 +229,7 @@ class Upgrade(unittest.TestCase):
                 wait_until(has_trimmed, 60, "the others have trimmed the log", 0.02)
                 leader = cluster.wait_for_leader(present)
                 publish_numbered(leader, TOPIC, "x" * 400, 0, 10, 100)
-                if highest_level(released()) >= 5:
-                    wait_until(lambda: leader.metric("weir_packed_events") >= 1000, 60, "they have packed", 0.1)
+                wait_until(lambda: leader.metric("weir_packed_events") >= 1000, 60, "they have packed", 0.1)
                 away.start()
                 cluster.wait_for_position(leader.status()["position"])
                 self.assertGreater(away.metric("weir_snapshots_installed_total"), 0)
@@ -376,7 +256,7 @@ class Upgrade(unittest.TestCase):
     def test_the_release_finds_what_a_killed_node_had_in_its_journal(self):
         with Cluster(1, start=False) as cluster:
             (broker,) = cluster
-            broker.extra = ["--hold-level", "1"]
+            broker.extra = ["--hold-level", str(highest_level(released()))]
             cluster.start_all()
             for number in range(30):
                 self.assertEqual(self.publish_order(cluster, number).status, 201)
@@ -386,8 +266,7 @@ class Upgrade(unittest.TestCase):
             for number in range(30):
                 self.assertEqual(self.publish_order(cluster, number).status, 200, "it is stored already")
             segments = list(broker.data.glob("gen-*/segment-*.mdb"))
-            expected = 2 if highest_level(released()) == 1 else 1
-            self.assertEqual(len(segments), expected, "only without a journal, it restores chunks into a new file")
+            self.assertEqual(len(segments), 1, "it has read the journal, and needs no new file")
 
 
 if __name__ == "__main__":

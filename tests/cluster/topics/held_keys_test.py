@@ -102,22 +102,5 @@ class Rooms(unittest.TestCase):
         self.assertEqual({key for user in staying for key in user.leaves}, {user.key for user in gone})
 
 
-class OlderLevel(unittest.TestCase):
-    def test_a_hold_waits_for_level_8_and_stores_nothing(self):
-        cluster = Cluster(1)
-        (broker,) = cluster
-        broker.extra = ["--hold-level", "7"]
-        with cluster:
-            cluster.wait_for_leader()
-            link = self.enterContext(WebSocket(broker.http_port))
-            event = {"op": "pub", "topic": "online", "key": "ann", "ttl": "1h", "data": {}}
-            link.send_json({**event, "rid": 1, "hold": True})
-            link.send_json({**event, "rid": 2})
-            refusal, ack = link.next_json(), link.next_json()
-            self.assertEqual((refusal["rid"], refusal["problem"]["status"]), (1, 503))
-            self.assertEqual(refusal["problem"]["type"], "urn:weir:problem:older-members")
-            self.assertEqual((ack["rid"], ack["offset"]), (2, 0))
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -15,14 +15,15 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, wait_until
 from packing import LEFT_OVER, PACK_SOON, obstruct_packing, wait_until_packed
+from releases import released
 
 KIB = 1 << 10
 SEGMENT_BYTES = 256 * KIB
 
 
 class PackedBroker(unittest.TestCase):
-    def start(self, *extra, segment_bytes=SEGMENT_BYTES):
-        self.cluster = self.enterContext(Cluster(1, start=False))
+    def start(self, *extra, segment_bytes=SEGMENT_BYTES, weir=None):
+        self.cluster = self.enterContext(Cluster(1, start=False, weir=weir))
         self.broker = self.cluster["n1"]
         self.broker.extra = ["--segment-bytes", str(segment_bytes), *extra]
         self.client = self.broker.client
@@ -87,8 +88,8 @@ class Ids(PackedBroker):
             for unknown in ("early", "late", "o-2"):
                 self.ask("GET", f"/v1/ids/a?id={unknown}", None, 404)
             self.restart()
-        for released in ("early", "late"):
-            self.ask("POST", f"/v1/events/a?id={released}", 1, 201)
+        for freed in ("early", "late"):
+            self.ask("POST", f"/v1/events/a?id={freed}", 1, 201)
         self.assertIn(self.client.request("DELETE", "/v1/topics/a").status, (200, 204))
         self.ask("POST", paths[0], {"n": 2}, 201)
 
@@ -284,11 +285,11 @@ class Operators(PackedBroker):
         wait_until(lambda: self.client.publish("a", "x").status == 201, 20, "events are taken", every_s=0.05)
 
     def test_a_long_log_from_below_the_level_of_packs_does_not_stop_publishers(self):
-        self.start("--pack-log-bytes", str(SEGMENT_BYTES), "--hold-level", "4")
+        self.start("--pack-log-bytes", str(SEGMENT_BYTES), "--hold-level", "4", weir=released())
         self.assertEqual(self.fill_log(8 * SEGMENT_BYTES).status, 201)
-        self.assertIn("only whole log files are freed", self.weir("doctor"))
         self.assertEqual(self.broker.metric("weir_log_unpacked_bytes_max"), 0)
         del self.broker.extra[-2:]
+        self.broker.weir = binary()
         self.restart()
         wait_until(lambda: self.broker.metric("weir_log_unpacked_bytes_max") > 0, 20, "there is a bound")
         self.assertEqual(self.fill_log(SEGMENT_BYTES).status, 201)

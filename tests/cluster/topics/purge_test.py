@@ -176,13 +176,10 @@ class Purge(unittest.TestCase):
         self.assertEqual(found_on(broker, {"only-7f3a"}), set())
 
     def test_refusals(self):
-        self.start(1, "--hold-level", "4")
+        self.start(1)
         (broker,) = self.cluster
         for query in ("index=x", "index=-1", "timeout=soon", "topic=a"):
             self.assertEqual(broker.client.request("POST", f"/v1/cluster/purge?{query}").status, 400, query)
-        refused = broker.client.request("POST", "/v1/cluster/purge")
-        self.assertEqual((refused.status, refused.json()["type"]), (503, "urn:weir:problem:older-members"))
-        self.assertIn("needs feature level 5", refused.json()["detail"])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The current state of keys, compaction, defaults for patterns, and the feature level that they need."""
+"""The current state of keys, compaction, and defaults for patterns."""
 
 import json
 import sys
@@ -20,15 +20,14 @@ def pairs(events):
 
 
 class State(unittest.TestCase):
-    def start(self, count, *extra, level=True):
+    def start(self, count, *extra):
         self.cluster = Cluster(count, start=False)
         for broker in self.cluster:
             broker.extra = list(extra)
         self.enterContext(self.cluster)
         self.cluster.start_all()
         self.client = self.cluster.wait_for_leader().client
-        if level:
-            self.cluster.wait_for_level()
+        self.cluster.wait_for_level()
 
     def change(self, method, path, body=None):
         """Repeats the request until a leader has carried it out."""
@@ -188,14 +187,10 @@ class State(unittest.TestCase):
         self.assertEqual(found_on(self.cluster["n1"], {"moved-7f3a"}), set())
 
     def test_a_compacted_topic_retains_ids_if_it_says_so(self):
-        self.start(1, "--hold-level", "5", level=False)
+        self.start(1)
         retained = {"dedup": "retained"}
         self.assertEqual(self.change("PUT", "/v1/topics/t", {"compact": True}).json()["in_force"]["dedup"], "1h")
         self.assertEqual(self.change("PUT", "/v1/topics/plain", retained).json()["in_force"]["dedup"], "retained")
-        refused = self.client.request("PATCH", "/v1/topics/t", json.dumps(retained), JSON)
-        self.assertEqual(refused.status, 503, "older members would make it an hour")
-        self.cluster["n1"].extra = []
-        self.cluster["n1"].restart()
         self.assertEqual(self.change("PATCH", "/v1/topics/t", retained).json()["in_force"]["dedup"], "retained")
 
     def test_a_state_that_does_not_fit_is_refused(self):
@@ -273,27 +268,6 @@ class State(unittest.TestCase):
             self.assertEqual(answer.status, status, (name, topic, answer))
         for token in tokens.values():
             self.assertNotIn(token, self.cluster["n1"].log_text())
-
-    def test_what_older_members_would_not_understand_waits_for_its_level(self):
-        self.start(1, "--hold-level", "4", level=False)
-        self.change("PUT", "/v1/topics/t", {"keep": "x-a"})
-        for method, path, body in (
-            ("POST", "/v1/events/ann@example.com", 1),
-            ("POST", f"/v1/events/{'a' * 65}", 1),
-            ("POST", "/v1/events/t?id=a&id_reuse=duplicate", 1),
-            ("PUT", "/v1/ids/a:b?id=a", None),
-            ("PUT", "/v1/groups/g", {"pattern": "a:b/*"}),
-            ("PUT", "/v1/topics/a:b", {}),
-            ("PUT", "/v1/topics/t/*", {}),
-            ("PUT", "/v1/topics/t", {"compact": True}),
-            ("PUT", "/v1/topics/t", {"status": 200}),
-            ("PUT", "/v1/topics/t", {"id_from": "form:a"}),
-            ("PUT", "/v1/tokens/a", {"allow": ["admin"], "in_url": True}),
-        ):
-            answer = self.client.request(method, path, body and json.dumps(body), JSON)
-            self.assertEqual((answer.status, answer.json().get("type")), (503, "urn:weir:problem:older-members"), path)
-        self.put("t", ("a", 1), ("b", 1), ("a", None))
-        self.assertEqual(pairs(self.client.get("/v1/events/t?from=state").lines()), [("b", 1)])
 
     def test_a_key_of_a_closed_topic_is_erased_without_an_event(self):
         self.start(1)

@@ -272,21 +272,6 @@ class Alone(EndingCase):
         wait_until(lambda: metric("weir_memory_bytes") < bound, 5, "buffers are given back", 0.2)
         self.assertEqual(self.post(201, 1, f"turns/{0:040}")["offset"], 1)
 
-    def test_beside_older_members_batches_work_and_the_rest_waits(self):
-        cluster = self.enterContext(Cluster(1, start=False))
-        cluster.brokers[0].extra = ["--hold-level", "5"]
-        cluster.start_all()
-        self.broker = cluster.wait_for_leader()
-        self.batch(201, [{"data": 1, "last": False}] * 2)
-        self.assertEqual([one.get("batch") for one in self.stored()], [None] * 2)
-        for request in (
-            ("POST", "/v1/events/a?last=1", "1"),
-            ("POST", "/v1/events/a?key=k&ttl=1s", "1"),
-            ("PUT", "/v1/topics/a", '{"expire":"1h"}'),
-            ("PUT", "/v1/topics/a/*", '{"quota":{"topics":1}}'),
-        ):
-            self.assert_has(self.broker.client.request(*request).json(), type="urn:weir:problem:older-members")
-
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -5,7 +5,7 @@
 
 #include <array>
 
-#include "tests/support/core/node_fixture.hpp"
+#include "tests/support/core/samples.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -65,7 +65,6 @@ class Deliveries : public testing::Test {
     nack(3, time_ms);
   }
   const Group& group() { return *log.state.groups().find("g"); }
-  int version() { return static_cast<int>(log.state.save()[12]); }
   Applying log;
 };
 
@@ -253,7 +252,7 @@ TEST_F(Deliveries, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
   for (std::size_t size = first.content().size(); size <= whole.size(); ++size) {
     ImageWriter cut;
     cut.text(std::string_view(whole).substr(0, size));
-    const std::string bytes = cut.finish(kStateMagic);
+    const std::string bytes = cut.finish(kStateMagic, kStateVersion);
     auto reader = ImageReader::open(bytes, kStateMagic);
     ASSERT_TRUE(reader);
     Groups groups;
@@ -285,24 +284,12 @@ std::string image_of_first_release() {
   return image.finish(kStateMagic, 5);
 }
 
-TEST(DeliveriesBefore, Fault040AStateOfTheFirstReleaseIsKeptBitForBit) {
-  const std::string image = image_of_first_release();
+TEST(DeliveriesBefore, Fault040AStateOfTheFirstReleaseIsRead) {
   LocalState state;
-  ASSERT_TRUE(state.restore(image));
-  EXPECT_EQ(state.save(), image);
+  ASSERT_TRUE(state.restore(image_of_first_release()));
   const Group& group = *state.groups().find("g");
   EXPECT_EQ(next_claim(group, 1'100).from, Position{3});
   EXPECT_EQ(next_claim(group, 1'101).to, Position{3}) << "what L7 held is free";
-}
-
-TEST_F(Deliveries, Fault040UntilThereAreAnyAllIsSavedAsBefore) {
-  change({.group = "g", .action = GroupAction::put, .dead_letters = wire::DeadLetters{}});
-  claim(0, 4, 1'000);
-  EXPECT_EQ(version(), 6);
-  single(0, 1'101);
-  EXPECT_EQ(version(), 8);
-  commit(2, 1, 1'101);
-  EXPECT_EQ(version(), 6) << "nothing is left to remember";
 }
 
 // The digest of a group is what members of two releases compare.
@@ -313,54 +300,6 @@ TEST(DeliveriesBefore, Fault040WhatIsLostComesWholeBelowTheirLevel) {
   const wire::GroupChange claim{.group = "g", .action = GroupAction::claim, .to = Position{4}, .lease_ms = 100};
   log.change(claim, 1'000);
   EXPECT_EQ(text_of(log.change(claim, 1'101).outcomes.at(0)), "claimed 0 g3 L2");
-  EXPECT_EQ(static_cast<int>(log.state.save()[12]), 5);
-}
-
-/// n1 leads, and n3 says that it knows this level.
-void join(NodeFixture& three, wire::Level n3) {
-  three.node->start();
-  three.disk.finish_all();
-  for (const auto& [name, level] : {std::pair("n2", wire::kLevelKnown), std::pair("n3", n3)}) {
-    wire::Hello hello = hello_of(name, "c", name == std::string_view("n2") ? 2 : 3);
-    hello.level = level;
-    three.node->peer_up(hello);
-  }
-  three.lead();
-  three.settle();
-}
-
-TEST(NodeDeliveries, Fault040WaitForTheirLevel) {
-  NodeFixture three;
-  join(three, wire::Level::tokens);
-  const auto write = [&three](const wire::GroupChange& change) {
-    const auto place = three.write(change);
-    three.settle();
-    return three.outcomes[place];
-  };
-  EXPECT_EQ(write({.group = "g", .action = GroupAction::put, .patterns = {"t"}}), "created 0 g1");
-  const auto entries = three.disk.log.size();
-  EXPECT_EQ(write({.group = "g", .action = GroupAction::renew, .lease_ms = 100, .lease = 1}), "level_too_low(0)");
-  EXPECT_EQ(write({.group = "g", .action = GroupAction::nack, .lease = 1}), "level_too_low(0)");
-  EXPECT_EQ(write({.group = "g", .action = GroupAction::put, .dead_letters = wire::DeadLetters{2, "dead"}}),
-            "level_too_low(0)");
-  EXPECT_EQ(three.disk.log.size(), entries) << "an older member would stop at such an entry";
-  wire::Hello upgraded = hello_of("n3", "c", 3);
-  upgraded.level = wire::kLevelKnown;
-  three.node->peer_up(upgraded);
-  three.tick();
-  three.settle();
-  EXPECT_EQ(write({.group = "g", .action = GroupAction::nack, .lease = 1}), "lease_lost(0)");
-}
-
-TEST(NodeDeliveries, AnUncountedNackWaitsForItsLevel) {
-  NodeFixture three;
-  join(three, wire::Level::deliveries);
-  const auto entries = three.disk.log.size();
-  const auto place = three.write(wire::GroupChange{
-      .group = "g", .action = GroupAction::nack, .lease = 1, .delivered = wire::Delivered::uncounted});
-  three.settle();
-  EXPECT_EQ(three.outcomes[place], "level_too_low(0)");
-  EXPECT_EQ(three.disk.log.size(), entries) << "an older member would count it";
 }
 
 }  // namespace

@@ -31,14 +31,8 @@ class Dispatch : public testing::Test {
   };
 
   /// n1 leads, and the group `g` has an event for each letter, which is its key.
-  void start(std::string_view letters, std::optional<wire::GroupOrder> order = {}, wire::Level n3 = wire::kLevelKnown) {
-    three.node->start();
-    three.disk.finish_all();
-    for (const std::uint64_t n : {2U, 3U}) {
-      wire::Hello hello = hello_of("n" + std::to_string(n), "c", n);
-      hello.level = n == 2 ? wire::kLevelKnown : n3;
-      three.node->peer_up(hello);
-    }
+  void start(std::string_view letters, std::optional<wire::GroupOrder> order = {}) {
+    three.join();
     three.lead();
     pass_ms(10);
     ASSERT_EQ(write({.group = "g", .patterns = {"t"}, .order = order}), "created 0 g1");
@@ -263,26 +257,6 @@ TEST_F(Dispatch, RemovingAGroupEndsItsWants) {
   EXPECT_EQ(waiting.text, "no_group");
 }
 
-TEST_F(Dispatch, Fault040BelowItsLevelOnlyWritesWhatOlderMembersKnow) {
-  start("abc", {}, wire::Level::deliveries);
-  EXPECT_EQ(claim(2, 7), "L1: 1 2");
-  EXPECT_EQ(decoded(three.disk.log.back())->group()->changes.at(0).level(), wire::Level::first);
-  EXPECT_EQ(claim(2, 7), "L2: 3");
-  EXPECT_EQ(write({.group = "h", .patterns = {"t"}, .order = kByKey}), "level_too_low(0)");
-  const auto delayed = three.publish({.events = {{.due = "+5"}}});
-  EXPECT_EQ(three.outcomes[delayed], "level_too_low(0)");
-
-  nack(1);
-  wire::Hello upgraded = hello_of("n3", "c", 3);
-  upgraded.level = wire::kLevelKnown;
-  three.node->peer_up(upgraded);
-  pass_ms(10);
-  ASSERT_EQ(three.node->state().level(), wire::kLevelKnown);
-  expect_saved();
-  commit(2, 3);
-  EXPECT_EQ(claim(), "L3: 1 x1") << "leases and ranges outlive the upgrade";
-}
-
 TEST_F(Dispatch, ALaneHasOneLease) {
   start("aabab", kByKey);
   EXPECT_EQ(claim(2), "L1: 1 2");
@@ -456,11 +430,6 @@ TEST_F(Dispatch, AnEventThatWasGivenUpIsSavedAndGoesToNoWorker) {
   EXPECT_THAT(write(first_event_to(GroupAction::dead_letter)), StartsWith("changed 0"));
   expect_saved();
   EXPECT_EQ(claim(), "L2: 2 x1");
-}
-
-TEST_F(Dispatch, NoWaitingEventIsResolvedBelowItsLevel) {
-  start("a", {}, wire::Level::dispatch);
-  EXPECT_EQ(write(first_event_to(GroupAction::skip)), "level_too_low(0)");
 }
 
 TEST_F(Dispatch, GroupsAreFoundByTheirDeadLetterTopicAlsoAfterARestore) {

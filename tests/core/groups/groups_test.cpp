@@ -5,7 +5,7 @@
 #include <set>
 
 #include "broker/core/state/query/group_start.hpp"
-#include "broker/core/state/tables/groups/whole_groups.hpp"
+#include "broker/core/state/tables/old_formats/whole_groups.hpp"
 #include "tests/support/core/samples.hpp"
 #include "wire/entry_checksum.hpp"
 
@@ -223,30 +223,6 @@ TEST_F(GroupsTest, Fault062BeginAtATimeWhateverIsStillInMemory) {
   EXPECT_EQ(restarted.digest.value(), log.digest.value());
 }
 
-TEST_F(GroupsTest, Fault062AreToBeginAtTheEarliestEventWhileOlderMembersWouldDisagree) {
-  for (int n = 0; n < 600; ++n) { log.publish({{.events = {{}}}}); }
-  log.publish({{.events = {{}}}}, 2'000);
-  log.apply(retain_entry({{"t", Offset{605}}}, 0));
-  Applying restarted;
-  restart_into(restarted);
-  wire::GroupChange change = since(500);
-  settle_start(change, log.state);
-  EXPECT_EQ(outcome(log.change(change)), outcome(restarted.change(change)));
-  EXPECT_EQ(restarted.digest.value(), log.digest.value());
-  EXPECT_EQ(group().known_losses.to, Position{605});
-  change = since(1'500);
-  settle_start(change, log.state);
-  EXPECT_EQ(change, since(1'500)) << "all have the events from there on";
-  change = since(500);
-  change.to = Position{3};
-  settle_start(change, log.state);
-  EXPECT_EQ(change.start, wire::GroupStart::time) << "no other start is valid with the position of an earlier leader";
-  log.apply(level_entry(wire::Level::deliveries));
-  change = since(500);
-  settle_start(change, log.state);
-  EXPECT_EQ(change, since(500)) << "nobody disagrees any more";
-}
-
 TEST_F(GroupsTest, AreInTheDigest) {
   std::set<std::uint64_t> seen{log.state.groups().digest()};
   const auto is_new = [&] { return seen.insert(log.state.groups().digest()).second; };
@@ -274,7 +250,7 @@ TEST_F(GroupsTest, Fault044ASavedStateThatMakesNoSenseIsRefused) {
   for (std::size_t size = 16; size + 1 < bytes.size(); ++size) {
     ImageWriter cut;
     cut.text(std::string_view(bytes).substr(16, size - 16));
-    const std::string image = cut.finish(kStateMagic);
+    const std::string image = cut.finish(kStateMagic, kStateVersion);
     auto reader = ImageReader::open(image, kStateMagic);
     ASSERT_TRUE(reader);
     Groups groups;

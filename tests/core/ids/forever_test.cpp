@@ -197,7 +197,8 @@ TEST_F(Forever, RoomIsAskedForAfterExpectations) {
 /// A log's state, saved as checkpoints save it: deltas go when the log before them has gone and no id needs them.
 class Saved {
  public:
-  explicit Saved(Applying& log) : log_(log) {}
+  /// Below this level a start dates the removals anew, so a state would not come back the same.
+  explicit Saved(Applying& log) : log_(log) { log_.apply(level_entry(wire::Level::dated_losses)); }
 
   /// A part of the ids that outlive their events goes into the delta once more.
   void restate(std::size_t bytes) {

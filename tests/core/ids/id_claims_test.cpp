@@ -45,7 +45,6 @@ class IdClaims : public testing::Test {
     const auto found = test::find_id(log.state, log.log, {.topic = "t", .source = {}, .id = id});
     return found ? text_of(*found) : "free";
   }
-  int version() { return static_cast<int>(log.state.save()[12]); }
   Applying log;
 };
 
@@ -167,17 +166,12 @@ TEST_F(IdClaims, WhatIsRememberedForeverCannotBeReleased) {
   EXPECT_EQ(store("b"), "0@1");
 }
 
-TEST_F(IdClaims, APublishSaysWhoHasTheIdAndThatItMayEnd) {
+TEST_F(IdClaims, APublishSaysWhoHasTheIdAndWhenThatEnds) {
   ask(claim_of("w1"));
-  ask(claim_of("w1", "b", 0));
-  ask({.topic = "t", .source = {}, .id = "c"});
   const auto refused = [this](const std::string& id) {
     return std::get<wire::Refused>(log.publish({{.events = {{.id = id}}}}, 1'040).outcomes.at(0));
   };
   EXPECT_THAT(refused("a").detail, HasSubstr("by 'w1'; the claim ends in 60 ms"));
-  EXPECT_TRUE(refused("a").may_end);
-  EXPECT_TRUE(refused("b").may_end);
-  EXPECT_FALSE(refused("c").may_end);
 }
 
 TEST(LeasedIds, AreBoundedAndMakeRoomForOthersWhenTheyEnd) {
@@ -223,10 +217,8 @@ TEST_F(IdClaims, MemoryOfARemovedTopicIsFreedByTheEntriesThatFollow) {
 }
 
 TEST_F(IdClaims, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
-  EXPECT_EQ(version(), 6) << "as in the level before, until there is one";
   ask(claim_of("w2", "b", 50));
   ask(claim_of("w1"));
-  EXPECT_EQ(version(), 8);
   LocalState restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
   EXPECT_EQ(restored.leased_ids().digest(), log.state.leased_ids().digest());
@@ -247,8 +239,6 @@ TEST_F(IdClaims, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
     LeasedIds leases;
     EXPECT_EQ(leases.restore(*reader) && reader->whole(), size == whole.size()) << size;
   }
-  store("x", 9'000);
-  EXPECT_EQ(version(), 6) << "both have ended";
 }
 
 /// The simplest possible implementation: who has an id, and until when. 0 = for good.
@@ -313,33 +303,16 @@ TEST_F(IdClaims, AgreeWithTheSimplestModel) {
 /// n1 leads n2 and n3.
 class NodeIdClaims : public testing::Test {
  protected:
-  void join(Level n3) {
-    three.node->start();
-    three.disk.finish_all();
-    for (const auto& [name, level] : {std::pair("n2", wire::kLevelKnown), std::pair("n3", n3)}) {
-      wire::Hello hello = hello_of(name, "c", std::string_view(name) == "n2" ? 2 : 3);
-      hello.level = level;
-      three.node->peer_up(hello);
-    }
+  void join() {
+    three.join();
     three.lead();
     three.settle();
   }
   NodeFixture three;
 };
 
-TEST_F(NodeIdClaims, Fault040WaitForTheirLevel) {
-  join(Level::tokens);
-  const auto plain = three.write(IdClaim{.topic = "t", .source = {}, .id = "a"});
-  const auto owned = three.write(claim_of("w1", "b"));
-  const auto release = three.write(release_of("w1", "b"));
-  three.settle();
-  EXPECT_EQ(three.outcomes[plain], "claimed_now");
-  EXPECT_EQ(three.outcomes[owned], "level_too_low(0)");
-  EXPECT_EQ(three.outcomes[release], "level_too_low(0)");
-}
-
 TEST_F(NodeIdClaims, WhatAnOwnerAsksIsNotHandedOverTwice) {
-  join(wire::kLevelKnown);
+  join();
   const auto before = three.node->status();
   three.follow(before.term.next(), before.last_index.value, before.term.value);
   three.settle();

@@ -11,22 +11,13 @@ namespace weir::broker::test {
 namespace {
 
 using Kind = wire::Setting::Kind;
-using wire::Level;
 
 /// n1 leads; n2 forwards what its clients ask.
 class OwnRepeat : public testing::Test {
  protected:
-  void join(Level level) {
-    three.node->start();
-    three.disk.finish_all();
-    for (const auto& [name, incarnation] : {std::pair("n2", 2), std::pair("n3", 3)}) {
-      wire::Hello hello = hello_of(name, "c", static_cast<std::uint64_t>(incarnation));
-      hello.level = level;
-      three.node->peer_up(hello);
-    }
+  void join() {
+    three.join();
     three.lead();
-    three.settle();
-    ASSERT_EQ(three.node->status().level.in_force, level);
   }
   enum class Try : std::uint8_t { first = 1, again = 2 };
   /// How the request that n2 calls `number` ended.
@@ -80,7 +71,7 @@ class OwnRepeat : public testing::Test {
 };
 
 TEST_F(OwnRepeat, IsStoredAndAnothersIsADuplicate) {
-  join(wire::kLevelKnown);
+  join();
   const Request request{.events = {{.id = "a"}, {.id = "b"}}};
   EXPECT_EQ(publish(7, Try::first, request), "0@1 1@2");
   EXPECT_EQ(publish(7, Try::again, request), "0@1 1@2");
@@ -89,7 +80,7 @@ TEST_F(OwnRepeat, IsStoredAndAnothersIsADuplicate) {
 }
 
 TEST_F(OwnRepeat, SaysOfEachEventWhatTheFirstTryWouldHaveSaid) {
-  join(wire::kLevelKnown);
+  join();
   EXPECT_EQ(publish(6, Try::first, {.events = {{.id = "old"}}}), "0@1");
   const Request request{.events = {{.id = "old"}, {.id = "a"}, {.id = "a"}, {.id = "b"}}};
   const std::string first = publish(7, Try::first, request);
@@ -98,7 +89,7 @@ TEST_F(OwnRepeat, SaysOfEachEventWhatTheFirstTryWouldHaveSaid) {
 }
 
 TEST_F(OwnRepeat, IsKnownByTheKeyOfABatchToo) {
-  join(wire::kLevelKnown);
+  join();
   const Request request{.events = {{.id = "a"}, {}}, .key = "batch"};
   const std::string first = publish(7, Try::first, request);
   EXPECT_EQ(first, "0@1 1@2");
@@ -107,7 +98,7 @@ TEST_F(OwnRepeat, IsKnownByTheKeyOfABatchToo) {
 }
 
 TEST_F(OwnRepeat, OfDelayedEventsHasScheduledThemWhetherTheyStillWaitOrNot) {
-  join(wire::kLevelKnown);
+  join();
   const std::uint64_t now_ms = three.clock.wall;
   const Request request{.events = {{.id = "soon", .due = due_after(20)},
                                    {.id = "a"},
@@ -127,7 +118,7 @@ TEST_F(OwnRepeat, OfDelayedEventsHasScheduledThemWhetherTheyStillWaitOrNot) {
 }
 
 TEST_F(OwnRepeat, OfABatchWithDelayedEventsNeedsNoIds) {
-  join(wire::kLevelKnown);
+  join();
   const Request request{.events = {{.due = due_at(9'000'000)}, {}}, .key = "batch"};
   EXPECT_EQ(publish(7, Try::first, request), "due 9000000 0@2");
   EXPECT_EQ(publish(7, Try::again, request), "due 9000000 0@2");
@@ -135,16 +126,16 @@ TEST_F(OwnRepeat, OfABatchWithDelayedEventsNeedsNoIds) {
 }
 
 TEST_F(OwnRepeat, OfADelayedEventIsKnownToANodeThatHasOnlyAppliedTheFirstTry) {
-  join(wire::kLevelKnown);
+  join();
   const Request request{.events = {{.id = "a", .due = due_at(9'000'000)}}};
   EXPECT_EQ(publish(7, Try::first, request), "due 9000000");
   three.restart();
-  join(wire::kLevelKnown);
+  join();
   EXPECT_EQ(publish(7, Try::again, request), "due 9000000");
 }
 
 TEST_F(OwnRepeat, IsKnownWhereIdsOutliveTheirEvents) {
-  join(wire::kLevelKnown);
+  join();
   remember_forever();
   const Request request{.events = {{.id = "a"}}};
   EXPECT_EQ(publish(7, Try::first, request), "0@1");
@@ -155,14 +146,14 @@ TEST_F(OwnRepeat, IsKnownWhereIdsOutliveTheirEvents) {
 }
 
 TEST_F(OwnRepeat, OfAClaimHasClaimed) {
-  join(wire::kLevelKnown);
+  join();
   EXPECT_EQ(claim(7, Try::first, "a"), "claimed_now");
   EXPECT_EQ(claim(7, Try::again, "a"), "claimed_now");
   EXPECT_EQ(claim(8, Try::again, "a"), "claimed_before");
 }
 
 TEST_F(OwnRepeat, OfAClaimThatCameBeforeTheReleaseHasNotClaimed) {
-  join(wire::kLevelKnown);
+  join();
   const wire::IdClaim plain{.topic = "t", .source = {}, .id = "a"};
   wire::IdClaim owned = plain;
   owned.owner = "w";
@@ -187,25 +178,16 @@ TEST_F(OwnRepeat, OfAClaimThatCameBeforeTheReleaseHasNotClaimed) {
 TEST_F(OwnRepeat, IsLookedForOnDiskIfNeedBe) {
   three.adapt = [](NodeConfig& config) { config.entry_cache_bytes = 1; };
   three.restart();
-  join(wire::kLevelKnown);
+  join();
   const Request request{.events = {{.id = "a"}}};
   EXPECT_EQ(publish(7, Try::first, request), "0@1");
   EXPECT_EQ(publish(8, Try::first, {.events = {{.id = "b"}}}), "1@2");
   EXPECT_EQ(publish(7, Try::again, request), "0@1");
 }
 
-// What an entry of the first level says must be what the first release would have written.
-TEST_F(OwnRepeat, IsADuplicateAsLongAsAMemberKnowsNoNumbers) {
-  join(Level::first);
-  const Request request{.events = {{.id = "a"}}};
-  EXPECT_EQ(publish(7, Try::first, request), "0@1");
-  EXPECT_EQ(publish(7, Try::again, request), "0@1d");
-  EXPECT_EQ(three.disk.log.back().data, merged({request}, decoded(three.disk.log.back())->time_ms()));
-}
-
 // What comes to the leader itself is asked of nobody else: it costs nothing.
 TEST_F(OwnRepeat, NeedsNoNumberWhereTheLeaderWasAsked) {
-  join(wire::kLevelKnown);
+  join();
   three.publish({.events = {{.id = "a"}}});
   three.settle();
   EXPECT_EQ(three.disk.log.back().data, merged({{.events = {{.id = "a"}}}}, decoded(three.disk.log.back())->time_ms()));

@@ -37,7 +37,6 @@ TEST_F(CopiedIdsTest, OnlyTopicsThatExistWhenTheLevelRisesKeepThem) {
   log.change(with_partitions("old", 2));
   put("gone");
   put("gone", {}, wire::TopicAction::remove);
-  EXPECT_TRUE(keeps("old")) << "as all topics do below the level";
   log.looks = 1;
   raise();
   put("new");

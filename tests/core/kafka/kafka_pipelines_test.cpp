@@ -203,13 +203,5 @@ TEST_F(UnconfirmedBatchesTest, OfVeryManyInFlightTheLatestIsRemembered) {
   EXPECT_TRUE(arrive(100).follows);
 }
 
-TEST(RecordBatches, OneWithMoreEventsThanOtherRequestsNeedsItsLevel) {
-  const auto level_of_batch = [](std::size_t count) {
-    return level_of(record_batch("t", {}, std::vector<std::string>(count)));
-  };
-  EXPECT_EQ(level_of_batch(wire::kBatchEventsMax), wire::Level::kafka);
-  EXPECT_EQ(level_of_batch(wire::kBatchEventsMax + 1), wire::Level::large_batches);
-}
-
 }  // namespace
 }  // namespace weir::broker::test

@@ -15,7 +15,11 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
 using wire::kLevelKnown;
+using wire::kLevelServed;
 using wire::Level;
+
+constexpr Level kOlder = Level::member_checks;  ///< that of 0.3.0
+constexpr Level kNewer{static_cast<std::uint16_t>(static_cast<unsigned>(kLevelKnown) + 1)};
 
 [[nodiscard]] wire::Hello knowing(const std::string& name, Level level, Level level_max = Level{}) {
   wire::Hello hello = hello_of(name, "c", 1);
@@ -44,18 +48,19 @@ TEST(LevelGate, IsOpenForOneThatIsAlone) {
 
 TEST(LevelGate, WaitsForAllThatCountNothingToo) {
   wire::ConfigEntry config = config_of(kThree);
-  const wire::Hello self = knowing("n1", kLevelKnown);
-  const wire::Hello n2 = knowing("n2", kLevelKnown);
+  const wire::Hello self = knowing("n1", kNewer);
+  const wire::Hello n2 = knowing("n2", kNewer);
   for (const auto kind :
        {wire::MemberKind::voter, wire::MemberKind::learner, wire::MemberKind::joining, wire::MemberKind::awaited}) {
     config.members[2].kind = kind;
     const auto without = level_allowed(config, self, peers_of({n2}));
-    EXPECT_EQ(without.level, Level::first);
+    EXPECT_EQ(without.level, kLevelServed);
     EXPECT_THAT(names_of(without.held_back), ElementsAre("n3")) << "stopped, it may come back as an older weir";
-    const auto old = level_allowed(config, self, peers_of({n2, knowing("n3", Level::first)}));
-    EXPECT_EQ(old.level, Level::first);
+    EXPECT_THAT(below_served(without.held_back), IsEmpty());
+    const auto old = level_allowed(config, self, peers_of({n2, knowing("n3", kLevelServed)}));
+    EXPECT_EQ(old.level, kLevelServed);
     EXPECT_THAT(to_text(old.held_back), HasSubstr("n3 (runs an older weir"));
-    EXPECT_EQ(level_allowed(config, self, peers_of({n2, knowing("n3", kLevelKnown)})).level, kLevelKnown);
+    EXPECT_EQ(level_allowed(config, self, peers_of({n2, knowing("n3", kNewer)})).level, kNewer);
   }
 }
 
@@ -76,28 +81,43 @@ TEST(LevelGate, AnyMemberCanKeepTheWayBackOpen) {
 }
 
 TEST(LevelGate, GoesNoFurtherThanThisNodeKnows) {
-  const Level newer{static_cast<std::uint16_t>(static_cast<unsigned>(kLevelKnown) + 1)};
   const auto allowed =
-      level_allowed(config_of({"n1", "n2"}), knowing("n1", kLevelKnown), peers_of({knowing("n2", newer)}));
+      level_allowed(config_of({"n1", "n2"}), knowing("n1", kLevelKnown), peers_of({knowing("n2", kNewer)}));
   EXPECT_EQ(allowed.level, kLevelKnown);
   EXPECT_THAT(allowed.held_back, IsEmpty());
 }
 
-/// n1 leads n2 and n3, which say that they know `level`.
+/// n1 leads n2, and n3 is absent until it is greeted.
 class NodeLevel : public testing::Test {
  protected:
-  void join(Level n2, Level n3) {
+  void start() {
     three.node->start();
     three.disk.finish_all();
-    greet("n2", n2);
-    greet("n3", n3);
+    three.node->peer_up(hello("n2", kLevelKnown));
+    three.obedient = {"n2"};
+  }
+  void join() {
+    three.join();
     three.lead();
-    three.settle();
+  }
+  /// n3 runs 0.4.0, and holds the level of 0.3.0.
+  void join_held() {
+    start();
+    wire::Hello holder = hello("n3", kLevelServed);
+    holder.level_max = kOlder;
+    three.node->peer_up(holder);
+    three.lead();
   }
   void greet(const std::string& name, Level level) {
     three.node->peer_up(hello(name, level));
     three.tick();
     three.settle();
+  }
+  void live(int ticks) {
+    for (int i = 0; i < ticks; ++i) {
+      three.tick();
+      three.settle();
+    }
   }
   /// n2 leads from here on.
   void follow_n2() {
@@ -119,58 +139,62 @@ class NodeLevel : public testing::Test {
   NodeFixture three;
 };
 
-TEST_F(NodeLevel, RisesOnceTheLastMemberKnowsMore) {
-  join(kLevelKnown, Level::first);
-  three.tick(100);
-  EXPECT_EQ(in_force(), Level::first);
-  EXPECT_EQ(level_entries(), 0U) << "what older members cannot read is not in the log before";
-  ASSERT_THAT(three.node->status().level.held_back, SizeIs(1));
-  EXPECT_EQ(three.node->status().level.held_back[0].node, "n3");
-
-  three.node->peer_down(id_of("n3"));
-  three.tick(100);
-  EXPECT_EQ(in_force(), Level::first) << "that it is gone says nothing of what it will come back as";
+TEST_F(NodeLevel, Fault040IsServedWithoutAMemberThatIsAbsentAndRisesWithIt) {
+  start();
+  const auto early = three.write(new_admin("admin"), 60'000);
+  three.lead();
+  three.settle();
+  EXPECT_EQ(in_force(), kLevelServed);
+  EXPECT_EQ(three.outcomes[early], "created") << "a first write waits, and is not refused";
+  EXPECT_TRUE(three.node->status().caught_up);
   greet("n3", kLevelKnown);
   EXPECT_EQ(in_force(), kLevelKnown);
-  EXPECT_EQ(level_entries(), 1U);
   EXPECT_THAT(three.node->status().level.held_back, IsEmpty());
 }
 
-TEST_F(NodeLevel, SaysWhoHoldsBackWhatARequestNeeds) {
-  join(kLevelKnown, Level::first);
-  const auto refused = three.node->refuse_below(kLevelKnown);
-  ASSERT_TRUE(refused);
-  EXPECT_EQ(refused->kind, wire::RefusalKind::level_too_low);
-  EXPECT_THAT(refused->detail, HasSubstr("n3 (runs an older weir"));
-  EXPECT_FALSE(three.node->refuse_below(Level::first));
+TEST_F(NodeLevel, Fault040WhileAMemberHoldsLessTheNodeOnlyReplays) {
+  three.adapt = [](NodeConfig& config) {
+    config.checkpoints.applied_bytes = 1;
+    config.retention.count = 1;
+  };
+  for (const char* id : {"a", "b"}) {
+    three.disk.log.push_back(publish_entry(three.disk.log.size() + 1, {{.events = {{.id = id}}}}));
+  }
+  three.restart();
+  join_held();
+  std::optional<bool> has_passed;
+  three.node->barrier(500, [&has_passed](bool passed) { has_passed = passed; });
+  std::string why;
+  three.node->write(new_admin("admin"), 500,
+                    [&why](const wire::Outcome& outcome) { why = std::get<wire::Refused>(outcome).detail; });
+  live(300);
+  const NodeStatus status = three.node->status();
+  EXPECT_EQ(status.position, Position{2});
+  EXPECT_EQ(status.level.in_force, kOlder);
+  EXPECT_FALSE(status.is_ready());
+  EXPECT_THAT(names_of(below_served(status.level.held_back)), ElementsAre("n3"));
+  EXPECT_EQ(has_passed, false);
+  EXPECT_THAT(why, HasSubstr("n3 (has cluster.hold_level set to 7"));
+  EXPECT_EQ(three.disk.log.back().command, raft::Command::level) << "no retention either";
+  EXPECT_THAT(three.disk.saves, IsEmpty()) << "the older release could not start from it";
+
   greet("n3", kLevelKnown);
-  EXPECT_FALSE(three.node->refuse_below(kLevelKnown));
+  live(300);
+  EXPECT_TRUE(three.node->status().is_ready());
+  EXPECT_THAT(three.disk.saves, SizeIs(1));
+  EXPECT_EQ(three.node->state().topics().kept_event_count(), 1U);
 }
 
-// An older member would stop at a TOKEN entry.
-TEST_F(NodeLevel, Fault040TokensWaitForTheirLevel) {
-  join(kLevelKnown, Level::request_numbers);
-  ASSERT_EQ(in_force(), Level::request_numbers);
-  const auto early = three.write(new_admin("admin"));
-  EXPECT_EQ(three.outcomes[early], "level_too_low(0)");
-  three.settle();
-  EXPECT_EQ(std::ranges::count(three.disk.log, raft::Command::token, &raft::Entry::command), 0);
-  greet("n3", kLevelKnown);
-  const auto late = three.write(new_admin("admin"));
-  three.settle();
-  EXPECT_EQ(three.outcomes[late], "created");
+TEST_F(NodeLevel, Fault040AnOlderReleaseIsRefusedWhateverIsInForce) {
+  start();
+  const auto early = three.node->judge(hello("n3", kOlder));
+  ASSERT_FALSE(early);
+  EXPECT_THAT(early.error(), HasSubstr("stop them all and start them on this release, or upgrade them to 0.4.0"));
+  EXPECT_TRUE(three.node->judge(hello("n3", kLevelServed)));
 }
 
-TEST_F(NodeLevel, Fault040AnOlderLeaderIsNotHandedTokens) {
-  join(kLevelKnown, Level::request_numbers);
-  follow_n2();
-  const auto asked = three.write(new_admin("admin"));
-  EXPECT_EQ(three.outcomes[asked], "level_too_low(0)");
-  EXPECT_THAT(three.network.take<wire::Forward>(), IsEmpty());
-}
-
-TEST_F(NodeLevel, TokensAreForwardedFromTheirLevelOn) {
-  join(kLevelKnown, kLevelKnown);
+TEST_F(NodeLevel, TokensAreForwarded) {
+  join();
   follow_n2();
   const auto asked = three.write(new_admin("admin"));
   EXPECT_EQ(three.outcomes[asked], "");
@@ -181,7 +205,7 @@ TEST_F(NodeLevel, TokensAreForwardedFromTheirLevelOn) {
 }
 
 TEST_F(NodeLevel, ALeaderTakesTokensFromOthers) {
-  join(kLevelKnown, kLevelKnown);
+  join();
   const auto data = wire::encode(wire::TokenEntry{.time_ms = 0, .changes = {new_admin("admin")}});
   three.node->peer_message(
       id_of("n2"), {.incarnation = 2, .boot_nonce = 77},
@@ -192,7 +216,7 @@ TEST_F(NodeLevel, ALeaderTakesTokensFromOthers) {
 }
 
 TEST_F(NodeLevel, ANodeThatMayBeBehindDoesNotDenyAForwardersLevel) {
-  join(kLevelKnown, Level::first);
+  join_held();
   follow_n2();
   const auto data = wire::encode(wire::TokenEntry{.time_ms = 0, .changes = {new_admin("admin")}});
   three.node->peer_message(
@@ -205,7 +229,7 @@ TEST_F(NodeLevel, ANodeThatMayBeBehindDoesNotDenyAForwardersLevel) {
 }
 
 TEST_F(NodeLevel, Fault040AnOlderNodeIsLetInNoMore) {
-  join(kLevelKnown, kLevelKnown);
+  join();
   ASSERT_EQ(in_force(), kLevelKnown);
   const auto old = three.node->judge(hello("n3", Level::first));
   ASSERT_FALSE(old);
@@ -213,7 +237,9 @@ TEST_F(NodeLevel, Fault040AnOlderNodeIsLetInNoMore) {
   EXPECT_TRUE(three.node->judge(hello("n3", kLevelKnown)));
 
   // It was connected before, waiting to be added.
-  three.node->peer_up(hello_of("n4", "", 4));
+  wire::Hello n4 = hello_of("n4", "", 4);
+  n4.level = kOlder;
+  three.node->peer_up(n4);
   std::string answer;
   three.node->feature<Admin>().change_members(
       {.action = MemberAction::add, .node = "n4"}, 1'000,
@@ -223,46 +249,33 @@ TEST_F(NodeLevel, Fault040AnOlderNodeIsLetInNoMore) {
 }
 
 TEST_F(NodeLevel, IsProposedAgainByTheNextLeaderIfItWasLost) {
-  join(kLevelKnown, Level::first);
+  join_held();
   const auto before = three.node->status();
   three.obedient.clear();
   greet("n3", kLevelKnown);
-  ASSERT_EQ(three.disk.log.back().command, raft::Command::level);
-  EXPECT_EQ(in_force(), Level::first) << "not committed";
+  const auto asked = three.write(new_admin("admin"), 60'000);
+  three.settle();
+  ASSERT_EQ(three.disk.log.back().command, raft::Command::level) << "the write waits until it is applied";
+  ASSERT_EQ(level_entries(), 2U);
+  EXPECT_EQ(in_force(), kOlder) << "not committed";
+  EXPECT_EQ(three.outcomes[asked], "");
   three.follow(before.term.next(), before.last_index.value, before.term.value);
   three.settle();
-  ASSERT_EQ(level_entries(), 0U) << "another leader's entry took its place";
+  ASSERT_EQ(level_entries(), 1U) << "another leader's entry took its place";
   three.obedient = {"n2", "n3"};
   three.lead();
   three.settle();
   EXPECT_EQ(in_force(), kLevelKnown);
 }
 
-TEST_F(NodeLevel, Fault040IsNeededAgainByAWriteThatWasLostWithIt) {
-  join(kLevelKnown, Level::first);
-  const auto before = three.node->status();
-  three.obedient.clear();
-  greet("n3", kLevelKnown);
-  const auto asked = three.write(new_admin("admin"), 60'000);
-  three.settle();
-  ASSERT_EQ(three.disk.log.back().command, raft::Command::token) << "behind the LEVEL entry";
-  three.follow(before.term.next(), before.last_index.value, before.term.value);
-  three.settle();
-  greet("n3", Level::first);
-  three.obedient = {"n2", "n3"};
-  three.lead();
-  three.settle();
-  EXPECT_EQ(three.outcomes[asked], "level_too_low(0)");
-  EXPECT_EQ(std::ranges::count(three.disk.log, raft::Command::token, &raft::Entry::command), 0);
-}
-
 TEST_F(NodeLevel, IsHeldByItsOwnSetting) {
-  three.adapt = [](NodeConfig& config) { config.level_max = Level::first; };
+  three.adapt = [](NodeConfig& config) { config.level_max = kLevelServed; };
   three.restart();
-  join(kLevelKnown, kLevelKnown);
-  three.tick(100);
-  EXPECT_EQ(in_force(), Level::first);
-  EXPECT_THAT(to_text(three.node->status().level.held_back), HasSubstr("n1 (has cluster.hold_level set to 1"));
+  join();
+  live(100);
+  EXPECT_EQ(in_force(), kLevelServed);
+  EXPECT_EQ(to_text(three.node->status().level.held_back).contains("n1 (has cluster.hold_level set to 8"),
+            kLevelServed < kLevelKnown);
 }
 
 TEST(NodeAloneLevel, IsTheHighestBeforeTheFirstWrite) {
@@ -280,7 +293,7 @@ TEST(NodeAloneLevel, IsTheHighestBeforeTheFirstWrite) {
 
 TEST(NodeAloneLevel, APlusInAQueryIsABlankButForIdsThatWereStoredWithIt) {
   NodeFixture alone({"n1"});
-  alone.adapt = [](NodeConfig& config) { config.level_known = Level::first; };
+  alone.disk.log.push_back(publish_entry(2, {{.events = {{.id = "old+1"}}}}));
   alone.restart();
   alone.join();
   alone.lead();
@@ -290,13 +303,6 @@ TEST(NodeAloneLevel, APlusInAQueryIsABlankButForIdsThatWereStoredWithIt) {
     alone.settle();
     return answer.value();
   };
-  alone.publish({.events = {{.id = "old+1"}}});
-  alone.settle();
-  EXPECT_TRUE(plus_is_meant("new+1")) << "as the other members take it";
-  alone.adapt = [](NodeConfig&) {};
-  alone.restart();
-  alone.join();
-  alone.lead();
   alone.publish({.events = {{.id = "late+1"}}});
   alone.settle();
   ASSERT_EQ(alone.node->status().level.in_force, kLevelKnown);
@@ -305,19 +311,15 @@ TEST(NodeAloneLevel, APlusInAQueryIsABlankButForIdsThatWereStoredWithIt) {
   EXPECT_FALSE(plus_is_meant("late+1")) << "whoever stored it wrote %2B, or sent no query";
 }
 
-// A member of the first level must be able to read what is saved before the gate opens, and none after it.
-TEST(StateLevel, Fault040IsSavedAsTheFirstReleaseDidUntilItRises) {
+TEST(StateLevel, IsSavedWithItsEntryAndNeverFalls) {
   Applying log;
   log.publish({{.events = {{.id = "a"}}}});
-  const auto version_of = [](const std::string& state) { return static_cast<int>(state[12]); };
-  EXPECT_EQ(version_of(log.state.save()), 5);
   EXPECT_EQ(log.state.level_since(kLevelKnown), std::nullopt);
   const std::uint64_t digest = log.digest.value();
   log.apply(level_entry(kLevelKnown));
   EXPECT_NE(log.digest.value(), digest);
   EXPECT_EQ(log.state.level(), kLevelKnown);
   EXPECT_EQ(log.state.level_since(kLevelKnown), raft::Index{2});
-  EXPECT_EQ(version_of(log.state.save()), kStateVersion);
   LocalState restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
   EXPECT_EQ(restored.level(), kLevelKnown);

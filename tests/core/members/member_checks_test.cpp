@@ -11,7 +11,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-/// n1, with peers that know wire::MemberCheck. The member n3 has the boot nonce 77.
+/// n1 of three. The member n3 has the boot nonce 77.
 class MemberChecks : public testing::Test {
  protected:
   static constexpr PeerLife kMember{.incarnation = 3, .boot_nonce = 77};
@@ -19,9 +19,7 @@ class MemberChecks : public testing::Test {
   static constexpr int kSecond = 100;
 
   [[nodiscard]] static wire::Hello member(const std::string& name = "n3", std::uint64_t incarnation = 3) {
-    wire::Hello hello = hello_of(name, "c", incarnation);
-    hello.level = wire::kLevelKnown;
-    return hello;
+    return hello_of(name, "c", incarnation);
   }
   /// Another process on n3's directory, which ended with this entry.
   [[nodiscard]] static wire::Hello image(std::uint64_t term = 1, std::uint64_t index = 1) {
@@ -33,11 +31,7 @@ class MemberChecks : public testing::Test {
     return hello;
   }
 
-  void join() {
-    three_.join();
-    three_.node->peer_up(member("n2", 2));
-    three_.node->peer_up(member());
-  }
+  void join() { three_.join(); }
   void lead() {
     join();
     three_.lead();
@@ -181,23 +175,6 @@ TEST_F(MemberChecks, AMemberThatWasReplacedWhileItHungMustShakeHandsAgain) {
   run(kSecond);
   ASSERT_EQ(n3().kind, wire::MemberKind::awaited);
   EXPECT_THAT(three_.network.disconnected, ElementsAre(id_of("n3")));
-}
-
-TEST_F(MemberChecks, AnOlderReleaseGetsNone) {
-  three_.join();
-  three_.lead();
-  EXPECT_THAT(three_.node->welcome(image()).refusal, HasSubstr("older copy"));
-  run(kSecond);
-  EXPECT_THAT(checks_, IsEmpty());
-}
-
-TEST_F(MemberChecks, AtALevelThatIsHeldThereAreProbesButNoReports) {
-  three_.adapt = [](NodeConfig& config) { config.level_max = wire::Level::transactions; };
-  three_.restart();
-  lead();
-  EXPECT_FALSE(sent_to_n3<wire::AckReport>());
-  static_cast<void>(three_.node->welcome(image()));
-  EXPECT_TRUE(sent_to_n3<wire::Probe>());
 }
 
 TEST_F(MemberChecks, AProbeGetsItsReply) {

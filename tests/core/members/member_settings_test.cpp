@@ -25,7 +25,6 @@ struct OddLeader : NodeFixture {
   void connect(const std::string& name, std::optional<wire::StatedRetention> retention,
                wire::SharedSettings settings = {}) {
     wire::Hello hello = hello_of(name, "c", name == "n2" ? 2 : 3);
-    hello.level = wire::kLevelKnown;
     hello.retention = retention;
     hello.settings = std::move(settings);
     node->peer_up(hello);

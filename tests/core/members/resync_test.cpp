@@ -15,7 +15,7 @@
 namespace weir::broker::test {
 namespace {
 
-/// n1 of three, at the level that has the frame.
+/// n1 of three.
 class ResyncTest : public testing::Test {
  protected:
   static constexpr std::uint64_t kOwnBytes = 5'000;
@@ -27,16 +27,7 @@ class ResyncTest : public testing::Test {
       three_.restart();
     }
     three_.join();
-    for (const std::uint64_t number : {2U, 3U}) {
-      wire::Hello hello = hello_of(kThree[number - 1], "c", number);
-      hello.level = wire::kLevelKnown;
-      three_.node->peer_up(hello);
-    }
     three_.lead();
-    for (int i = 0; i < 100 && three_.node->state().level() < wire::Level::resync; ++i) {
-      three_.tick();
-      three_.settle();
-    }
     three_.disk.log_size = kOwnBytes;
     term_ = three_.node->status().term;
     last_ = three_.node->status().last_index;

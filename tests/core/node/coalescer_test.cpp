@@ -86,19 +86,13 @@ class Coalescing : public testing::Test {
       {.disk_stall_timeout_ms = 1'000, .snapshot_piece_bytes = 1}, disk, network, clock, log_time, life.life, hooks()};
   std::vector<WriteJob> given_back;
   std::vector<std::string> outcomes;
-  wire::Level level = wire::Level::first;
-  int encoded = 0;  ///< entries of publishes: the level is asked for each
+  int tries = 0;  ///< to encode and propose: knows_log_time is the last condition for that
   Coalescer coalescer{replica,
                       log_time,
                       clock,
                       {.give_back = [this](WriteJob job) { given_back.push_back(std::move(job)); },
                        .answer = [](WriteJob& job, wire::Outcome& outcome) { job.answer(std::move(outcome)); },
-                       .level =
-                           [this] {
-                             ++encoded;
-                             return level;
-                           },
-                       .knows_log_time = [] { return true; }}};
+                       .knows_log_time = [this] { return ++tries > 0; }}};
 };
 
 TEST_F(Coalescing, ALoneWriteWaitsForNobody) {
@@ -340,10 +334,10 @@ TEST_F(Coalescing, AnEntryThatRaftRefusedIsNotEncodedAgainUntilThereIsRoom) {
   EXPECT_TRUE(flush());
   submit(large);
   for (int i = 0; i < 5; ++i) { EXPECT_FALSE(flush()) << "too much is uncommitted"; }
-  EXPECT_EQ(encoded, 2);
+  EXPECT_EQ(tries, 2);
   settle();
   EXPECT_TRUE(flush());
-  EXPECT_EQ(encoded, 3);
+  EXPECT_EQ(tries, 3);
 }
 
 TEST_F(Coalescing, Fault065AtTheDeadlineProposedIsUnknownAndWaitingIsRefused) {

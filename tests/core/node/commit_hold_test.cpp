@@ -101,7 +101,15 @@ class CommitNoticesOfAFollower : public testing::Test {
   void SetUp() override {
     three.obedient.clear();
     three.join();
-    three.follow(kTerm, 1, 1);
+    raft::Entry level = level_entry(wire::kLevelServed);
+    level.index = raft::Index{2};
+    level.term = kTerm;
+    three.receive("n2", kTerm,
+                  raft::AppendEntries{.prev_log_index = raft::Index{1},
+                                      .prev_log_term = raft::Term{1},
+                                      .leader_commit = raft::Index{},
+                                      .entries = {level},
+                                      .read_context = {}});
     three.disk.finish_all();
     // After a start, the node waits until it has caught up.
     for (const auto& [to, message] : three.network.take<raft::Message>()) {

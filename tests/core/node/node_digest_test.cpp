@@ -196,7 +196,8 @@ class FollowerDigest : public testing::Test {
     three.restart();
     three.join();
     for (std::uint64_t i = 2; i <= kEvery; ++i) {
-      raft::Entry entry = publish_entry(i, {one(std::to_string(i))});
+      raft::Entry entry = i == 2 ? level_entry(wire::kLevelServed) : publish_entry(i, {one(std::to_string(i))});
+      entry.index = raft::Index{i};
       entry.term = raft::Term{2};
       append(std::move(entry));
     }

@@ -15,8 +15,8 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-/// What another member has come to: CONFIG, then tokens, then so many events with ids "s0", "s1", ..., and a checkpoint
-/// of it all.
+/// What another member has come to: CONFIG, LEVEL, tokens, then so many events with ids "s0", "s1", ..., and a
+/// checkpoint of it all.
 struct OtherMember {
   explicit OtherMember(std::uint64_t events, const wire::ConfigEntry& config = config_of(kThree),
                        const std::vector<wire::TokenChange>& tokens = {}) {
@@ -27,6 +27,7 @@ struct OtherMember {
                       .data = wire::encode(config)};
     entry.checksum = wire::entry_checksum(entry.command, entry.data.view());
     machine.apply(entry);
+    machine.apply(level_entry(wire::kLevelKnown));
     for (const auto& change : tokens) { machine.change(change); }
     for (std::uint64_t i = 0; i < events; ++i) {
       machine.publish({{.events = {{.id = "s" + std::to_string(i), .body = "body"}}}});

@@ -201,11 +201,6 @@ class MembersSpace : public testing::Test {
  protected:
   MembersSpace() {
     three.join();
-    for (const std::uint64_t n : {2U, 3U}) {
-      wire::Hello hello = hello_of("n" + std::to_string(n), "c", n);
-      hello.level = wire::kLevelKnown;
-      three.node->peer_up(hello);
-    }
     three.lead();
     live(50);
   }

@@ -591,11 +591,14 @@ TEST(Node, IsCaughtUpWithWhatWasCommittedWhileItWasDownAndStaysSo) {
   ASSERT_TRUE(asked.has_value()) << "what the leader has committed by now";
   three.receive("n2", raft::Term{2}, raft::ReadIndexReply{.context = *asked, .index = raft::Index{3}});
   const auto commit = [&](std::uint64_t index) {
+    raft::Entry entry = level_entry(wire::kLevelServed);
+    entry.index = raft::Index{index};
+    entry.term = raft::Term{2};
     three.receive("n2", raft::Term{2},
                   raft::AppendEntries{.prev_log_index = raft::Index{index - 1},
                                       .prev_log_term = raft::Term{2},
                                       .leader_commit = raft::Index{index},
-                                      .entries = {noop_entry(index, 2)},
+                                      .entries = {entry},
                                       .read_context = {}});
   };
   EXPECT_FALSE(three.node->status().caught_up) << "its own log is applied, but the leader's has more";

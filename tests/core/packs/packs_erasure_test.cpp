@@ -15,8 +15,6 @@ class Erasing : public testing::Test {
  protected:
   using Bodies = std::vector<std::string>;
 
-  explicit Erasing(wire::Level held = {}) : held_level(held) {}
-
   /// One entry. Each body is the id and the key of its event.
   std::string store(const Bodies& bodies, const std::string& topic = "t") {
     Request request;
@@ -55,13 +53,11 @@ class Erasing : public testing::Test {
   [[nodiscard]] Topic topic() const { return one.state().topics()[*one.state().topics().find("t")]; }
   [[nodiscard]] std::size_t waiting() const { return one.state().tables().removed_events.rows().size(); }
 
-  wire::Level held_level;
   std::uint64_t erase_within_ms = 86'400'000;
   /// Only erasures pack.
   PackedNode one{[this](NodeConfig& config) {
     config.packs.after_ms = 86'400'000;
     config.packs.erase_within_ms = erase_within_ms;
-    config.level_max = held_level;
   }};
 };
 
@@ -125,43 +121,6 @@ TEST_F(Erasing, APurgeWaitsForWhatKafkasClientsHaveDeleted) {
   purge();
   EXPECT_EQ(read(), Bodies{"c"});
   EXPECT_EQ(one.shelf().packs.events(), 1U);
-}
-
-class ErasingAtLevel7 : public Erasing {
- protected:
-  ErasingAtLevel7() : Erasing(wire::Level::erased_keys) {}
-};
-
-TEST_F(ErasingAtLevel7, LaterRemovalsWaitFromTheEndOfAnErasureAsOlderMembersHaveIt) {
-  erase_within_ms = 60'000;
-  one.restart();
-  store({"a"});
-  store({"b"});
-  keep(1);
-  one.builds = false;
-  one.pass_ms(erase_within_ms);
-  store({"c"});
-  one.pass_ms(erase_within_ms);
-  one.builds = true;
-  while (one.state().packs().erase_to() == raft::Index{}) { one.pass_ms(10); }
-  EXPECT_EQ(one.state().packs().unerased_since_ms(), one.state().time_ms());
-}
-
-TEST_F(ErasingAtLevel7, WhatItSparesGoesOnceTheLevelRises) {
-  one.publish({.events = {{.body = "trimmed"}, {.body = "erased", .key = "ann"}, {.body = "stays"}}});
-  one.publish({.events = {{.closes = true}}});
-  keep(3);
-  one.write(wire::TopicChange{
-      .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash("ann")});
-  one.pass_ms(2'000);
-  purge();
-  EXPECT_THAT(read(), testing::ElementsAre("trimmed", "erased", "stays", testing::_)) << "as an older leader decides";
-  held_level = {};
-  one.restart();
-  purge();
-  EXPECT_THAT(read(), testing::ElementsAre("stays", testing::_));
-  EXPECT_EQ(one.shelf().packs.events(), 2U);
-  EXPECT_TRUE(topic().has_holes);
 }
 
 TEST_F(Erasing, APurgeTakesRemovedEventsFromPacksAndTheLogAndKeepsTheirIds) {

@@ -60,13 +60,6 @@ TEST(Packs, AnIdleNodePacksItsEventsAndThenComesToRest) {
   EXPECT_EQ(one.image.writes_done(), writes);
 }
 
-TEST(Packs, NothingIsPackedBelowTheirLevel) {
-  PackedNode one([](NodeConfig& config) { config.level_max = wire::Level::deliveries; });
-  one.publish(with_ids("t", 0, 3));
-  one.pass_ms(10'000);
-  EXPECT_EQ(one.state().packs().packed_to(), raft::Index{});
-}
-
 TEST(Packs, EveryFieldOfAnEventComesBack) {
   PackedNode one;
   wire::PublishBuilder builder;

@@ -288,7 +288,6 @@ TEST_F(GapsOfState, MembersAgreeOnTheDatesOfEarlierLossesThoughOneHasRestartedWi
   log.change(deletion_of("s/early"));
   create_group(log, "older");
   store({"s/a"});
-  ASSERT_EQ(ImageReader::open(log.state.save(), kStateMagic).value().version(), kVersionWithPacks);
   Applying restarted;
   restart_into(restarted);
   for (Applying* const each : {&log, &restarted}) {

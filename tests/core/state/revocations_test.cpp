@@ -62,20 +62,10 @@ TEST(Revocations, FromLevelEightOnTheTimeInOneChangeEndsNoOther) {
   }
 }
 
-TEST(Revocations, AStateOfLevelSixKeepsItsVersionAndOneOfLevelSevenHasThem) {
-  const auto version_of = [](const std::string& state) { return static_cast<int>(state[12]); };
+TEST(Revocations, ComeBackFromTheSavedState) {
   Applying log;
-  log.apply(level_entry(wire::Level::saved_state_10));
-  log.publish({{.events = {{.id = "a"}}}});
-  const std::string of_level_6 = log.state.save();
-  EXPECT_EQ(version_of(of_level_6), 10);
-  LocalState older;
-  ASSERT_TRUE(older.restore(of_level_6));
-  EXPECT_EQ(older.save(), of_level_6);
-
-  log.apply(level_entry(wire::Level::revocations));
+  log.apply(level_entry(wire::kLevelServed));
   EXPECT_EQ(outcome(log.change(revocation(wire::TokenAction::ban, "ann", 100, 900))), "created");
-  EXPECT_EQ(version_of(log.state.save()), 11);
   LocalState restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
   EXPECT_EQ(restored.save(), log.state.save());

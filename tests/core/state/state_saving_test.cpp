@@ -134,7 +134,7 @@ TEST(StateSaving, WritesARowPerLookAndAllAsOfTheBeginning) {
 }
 
 /// A group may have a thousand ranges, so it counts for more than one row.
-TEST(StateSaving, TakesAStepForEachLargeGroup) {
+TEST(StateSaving, TakesALookForEachRangeOfAGroup) {
   Applying log;
   log.publish({{.events = std::vector<Event>(40)}});
   for (const char* name : {"a", "b", "c"}) {
@@ -151,7 +151,7 @@ TEST(StateSaving, TakesAStepForEachLargeGroup) {
   log.state.begin_saving({});
   int steps = 1;
   while (!log.state.go_on_saving(30)) { ++steps; }
-  EXPECT_EQ(steps, 3);
+  EXPECT_EQ(steps, 5) << "3 groups and 120 ranges";
 }
 
 }  // namespace

@@ -195,17 +195,8 @@ TEST_F(TokensTest, RatesAreSavedAndDigestedOnlyWhereThereAreSome) {
   EXPECT_EQ(restored.tokens().digest(), digest());
 }
 
-TEST(Tokens, RatesAndPubSelfWaitForTheirLevel) {
-  std::vector<wire::TokenChange> changes(3, new_reader("device"));
-  EXPECT_EQ(changes[0].level(), wire::Level::tokens);
-  changes[0].rate.events_per_s = 1;
-  changes[1].rate.bytes_per_s = 64;
-  changes[2].grants.push_back({.verb = wire::Verb::publish_self, .pattern = "t"});
-  for (const wire::TokenChange& change : changes) { EXPECT_EQ(change.level(), wire::Level::self_publish); }
-}
-
-// Members of the level before compare digests with this one and read what it saves.
-TEST_F(TokensTest, Fault040UntilThereIsOneAllIsAsBefore) {
+// Backups of the first release have such digests.
+TEST_F(TokensTest, Fault040UntilThereIsOneTheDigestIsAsBefore) {
   log.apply(noop_entry(1));
   std::string hashed;
   // The digest before, index, term, command, checksum, outcomes, last position, topics, log time, first index.
@@ -214,20 +205,6 @@ TEST_F(TokensTest, Fault040UntilThereIsOneAllIsAsBefore) {
   }
   const std::array<std::string_view, 1> parts{hashed};
   EXPECT_EQ(log.digest.value(), xxh3(parts));
-
-  const auto version = [this] { return static_cast<int>(log.state.save()[12]); };
-  EXPECT_EQ(version(), 5);
-  log.apply(level_entry(wire::Level::tokens));
-  EXPECT_EQ(change(new_reader("reader")), "conflict(0)");
-  EXPECT_EQ(version(), 6);
-  const std::string state = log.state.save();
-  std::string raises;  // the last table of version 6
-  little_endian::append(raises, std::uint32_t{1});
-  little_endian::append(raises, static_cast<std::uint16_t>(wire::Level::tokens));
-  little_endian::append(raises, std::uint64_t{2});
-  EXPECT_TRUE(state.ends_with(raises));
-  EXPECT_EQ(change(new_admin("admin")), "created");
-  EXPECT_EQ(version(), 7);
 }
 
 TEST(NodeTokens, AreToldOfAfterEachChangeAndAfterAStart) {

@@ -389,6 +389,7 @@ TEST(SavedState, Fault062GoesOnExactlyAsOneThatWasNeverSaved) {
   Drawn drawn(seed);
   Applying straight;
   Applying stopped;
+  for (Applying* const each : {&straight, &stopped}) { each->apply(level_entry(wire::kLevelServed)); }
   std::vector<std::string> deltas;
   int restores = 0;
   for (int round = 0; round < 4'000; ++round) {

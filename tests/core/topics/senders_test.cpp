@@ -34,7 +34,6 @@ class SendersTest : public testing::Test {
     return text_of(applied.outcomes.at(0));
   }
   [[nodiscard]] SenderSettings in_force() const { return log.state.senders().of("t"); }
-  int version() { return static_cast<int>(log.state.save()[12]); }
   Applying log;
   SenderSettings last;  ///< as the last answer said
 };
@@ -82,10 +81,8 @@ TEST_F(SendersTest, AreBounded) {
 }
 
 TEST_F(SendersTest, Fault044ComeBackFromTheSavedStateOrNotAtAll) {
-  EXPECT_EQ(version(), 6) << "as in the level before, until there are any";
   ask(TopicAction::put, kWebhook);
   ask(TopicAction::put, {.lines = LineForm::data, .id_from = {}, .keep = {}}, "u");
-  EXPECT_EQ(version(), 8);
   LocalState restored;
   ASSERT_TRUE(restored.restore(log.state.save()));
   EXPECT_EQ(restored.senders().table()->topics, log.state.senders().table()->topics);
@@ -144,19 +141,6 @@ TEST(NodeSenders, AreToldOfWhenTheyChangeAndAfterAStart) {
   alone.join();
   ASSERT_THAT(alone.senders, SizeIs(2));
   EXPECT_EQ(alone.senders[1]->topics, alone.senders[0]->topics) << "from the checkpoint";
-}
-
-TEST(NodeSenders, Fault040WaitForTheirLevel) {
-  NodeFixture alone({"n1"});
-  alone.adapt = [](NodeConfig& config) { config.level_known = wire::Level::tokens; };
-  alone.restart();
-  alone.join();
-  alone.lead();
-  const auto without = alone.write(topic_change(TopicAction::put, {}));
-  const auto with = alone.write(topic_change(TopicAction::put, kWebhook));
-  alone.settle();
-  EXPECT_EQ(alone.outcomes[without], "created 0-0");
-  EXPECT_EQ(alone.outcomes[with], "level_too_low(0)");
 }
 
 }  // namespace

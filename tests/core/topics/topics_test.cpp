@@ -202,7 +202,13 @@ class Model {
     claimed.stored.push_back({.id = id, .time_ms = now_ms, .is_claim = true});
     return "claimed_now";
   }
-  void set_window(const std::string& topic, wire::Setting window) { topics_[topic].window = window; }
+  /// What has left the old window stays forgotten.
+  void set_window(const std::string& topic, wire::Setting window, std::uint64_t now_ms) {
+    const wire::Setting old = topics_[topic].window;
+    std::erase_if(topics_[topic].stored,
+                  [&](const Stored& stored) { return old.kind != Kind::unset && stored.time_ms + old.value < now_ms; });
+    topics_[topic].window = window;
+  }
   void remove(const std::string& topic) {
     topics_[topic].stored.clear();
     topics_[topic].window = {};
@@ -251,6 +257,7 @@ TEST(TopicIds, Fault063AreThoseThatASimpleModelRemembersAcrossRestarts) {
   SCOPED_TRACE("WEIR_SEED=" + std::to_string(seed));
   raft::Random random(seed);
   Applying log;
+  log.apply(level_entry(wire::Level::dated_losses));
   Model model;
   std::vector<std::string> deltas;
   std::uint64_t now_ms = 1'000;
@@ -265,7 +272,7 @@ TEST(TopicIds, Fault063AreThoseThatASimpleModelRemembersAcrossRestarts) {
     if (draw < 2 && log.state.topics().find_live(topic)) {
       const wire::Setting window = draw == 0 ? wire::Setting{} : value(random.between(1, 30));
       log.change(put(dedup(random.between(0, 4) == 0 ? kOff : window), topic), now_ms);
-      model.set_window(topic, log.state.topics()[*log.state.topics().find(topic)].settings.dedup_ms);
+      model.set_window(topic, log.state.topics()[*log.state.topics().find(topic)].settings.dedup_ms, now_ms);
     } else if (draw == 2 && log.state.topics().find_live(topic)) {
       got = outcome(log.change({.topic = topic, .action = wire::TopicAction::remove, .settings = {}}, now_ms));
       model.remove(topic);
@@ -296,64 +303,10 @@ std::string with_version(std::string saved, char version) {
   return saved;
 }
 
-/// `saved` of a log with one topic, as version `version` wrote it.
-std::string as_version(std::string saved, char version) {
-  constexpr std::size_t kForever = 16;  // the count of ids that outlive their events and their digest
-  constexpr std::size_t kGroups = 12;   // the last lease and their count
-  EXPECT_EQ(saved[12], 5);
-  if (version == 4) { return with_version(std::move(saved), version); }
-  EXPECT_EQ(saved.substr(saved.size() - kForever), std::string(kForever, '\0')) << "no such ids";
-  saved.resize(saved.size() - kForever);
-  if (version == 3) { return with_version(std::move(saved), version); }
-  EXPECT_EQ(saved.substr(saved.size() - kGroups), std::string(kGroups, '\0')) << "no groups";
-  saved.resize(saved.size() - kGroups);
-  if (version == 1) {
-    EXPECT_EQ(saved.back(), 0) << "what follows the topic: nothing is set";
-    saved.pop_back();
-  }
-  return with_version(std::move(saved), version);
-}
-
-/// A delta of ids alone, with a record for each of them.
-std::string delta_of_version_4(std::uint64_t log_index, const std::vector<storage::IdHash>& hashes) {
-  std::string delta(8, '\0');
-  const auto put = [&delta](auto value) { delta.append(reinterpret_cast<const char*>(&value), sizeof value); };
-  delta += std::string("WSTD\0\0\0\0", 8);
-  delta += '\2';
-  put(log_index);
-  for (std::uint32_t ordinal = 0; ordinal < hashes.size(); ++ordinal) {
-    delta += '\3';
-    put(hashes[ordinal].high);
-    put(hashes[ordinal].low);
-    put(ordinal);
-  }
-  std::string framed;
-  const std::uint64_t size = delta.size();
-  framed.append(reinterpret_cast<const char*>(&size), sizeof size);
-  return framed + with_version(std::move(delta), 4);
-}
-
-TEST(SavedTopics, Fault040IdsOfAnEarlierVersionAreReadOneByOne) {
-  const std::vector<storage::IdHash> hashes{{1, 2}, {3, 4}, {5, 6}};
-  std::vector<storage::KeyedPlace> ids;
-  const auto read = ids_in_delta(delta_of_version_4(7, hashes), ids);
-  ASSERT_TRUE(read) << read.error();
-  ASSERT_EQ(ids.size(), hashes.size());
-  for (std::uint32_t ordinal = 0; ordinal < hashes.size(); ++ordinal) {
-    EXPECT_EQ(ids[ordinal].key, key_of(hashes[ordinal]));
-    EXPECT_EQ(ids[ordinal].place, (storage::IdPlace{raft::Index{7}, ordinal}));
-  }
-}
-
-TEST(SavedTopics, Fault040AStateOfAnEarlierVersionIsRestoredWithoutWhatItDoesNotHave) {
-  Applying log;
-  log.publish({{.events = {{.id = "a"}}}});
-  for (const char version : {'\1', '\2', '\3', '\4'}) {
-    LocalState old;
-    const auto restored = old.restore(as_version(log.state.save(), version));
-    ASSERT_TRUE(restored) << restored.error();
-    EXPECT_EQ(old.save(), log.state.save()) << static_cast<int>(version);
-  }
+TEST(SavedTopics, Fault040AVersionThatNoReleaseWroteIsRefused) {
+  const auto restored = LocalState().restore(with_version(Applying().state.save(), 4));
+  ASSERT_FALSE(restored);
+  EXPECT_THAT(restored.error(), testing::HasSubstr("no release has written version 4"));
 }
 
 }  // namespace

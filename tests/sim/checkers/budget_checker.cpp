@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/core/history/shelf/local_state.hpp"
 #include "tests/sim/sim_node.hpp"
 
 namespace weir::sim {

@@ -193,7 +193,7 @@ std::string GroupModel::deliver(Place& place, const Lease& lease, std::uint64_t 
   if (before != nullptr && time_ms < before->not_before_ms && !place.is_retried) {
     return "which was given back for later";
   }
-  place.deliveries += before != nullptr && !before->is_released && level_ >= wire::Level::deliveries ? 1 : 0;
+  place.deliveries += before != nullptr && !before->is_released ? 1 : 0;
   if (place.deliveries == lease.deliveries) { return {}; }
   return "and counts " + std::to_string(lease.deliveries) + " deliveries, not " + std::to_string(place.deliveries);
 }

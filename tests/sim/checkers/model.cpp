@@ -10,9 +10,14 @@ namespace weir::sim {
 
 void Model::apply(const raft::Entry& entry) {
   applied_index_ = entry.index;
+  using raft::Command;
+  const bool is_of_members =
+      entry.command == Command::noop || entry.command == Command::config || entry.command == Command::digest;
+  if (level_ < wire::kLevelServed && !is_of_members && entry.command != Command::level) {
+    return verdict_.fail("entry " + std::to_string(entry.index.value) + " is committed below the level that is served");
+  }
   apply_content(entry);
   schedule_.end_entry();
-  if (level_ < wire::Level::guarded_rows) { end_idle_rows(time_ms_); }
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
   first_indexes_.push_back(first_index_);
 }
@@ -21,7 +26,7 @@ void Model::check(const std::string& name, const broker::LocalState& state) {
   learn_numbers(state.topics());
   if (state.is_applying() || state.applied_index() != applied_index_) { return; }
   if (std::exchange(compared_at_[name], applied_index_) == applied_index_) { return; }
-  if (erasure_at_ == applied_index_ && level_ >= wire::Level::lifecycle) { check_erased_keys(name, state); }
+  if (erasure_at_ == applied_index_) { check_erased_keys(name, state); }
   check_kafka(name, state);
   check_endings(name, state);
 }
@@ -84,7 +89,7 @@ void Model::apply(const wire::DedupEntry& entry) {
     if (!ids_.apply(claim, entry.time_ms)) { continue; }
     claim_entries_.push_back(applied_index_);
     if (default_expire_ms_ != 0 && claim.topic.starts_with(kEndingPrefix)) { open_topic(claim.topic); }
-    const auto used = level_ >= wire::Level::lifecycle ? topics_.find(claim.topic) : topics_.end();
+    const auto used = topics_.find(claim.topic);
     if (used != topics_.end() && expire_ms(used->first, used->second) != 0) { used->second.since_ms = time_ms_; }
   }
 }

@@ -59,12 +59,8 @@ std::vector<std::uint64_t> Model::recall(const Batch& batch) const {
 }
 
 void Model::remember_batch(const std::string& key, Batch batch) {
-  if (level_ < wire::Level::dedup_rule) {
-    batch.principal = 0;
-  } else {
-    for (const auto& [id, body] : batch.events) {
-      if (const KnownId* const known = ids_.add_key_in_window(std::get<0>(id))) { batch.windows.push_back(known); }
-    }
+  for (const auto& [id, body] : batch.events) {
+    if (const KnownId* const known = ids_.add_key_in_window(std::get<0>(id))) { batch.windows.push_back(known); }
   }
   std::vector<Batch>& with_key = batches_[key];
   std::erase_if(with_key, [this](const Batch& before) { return !holds_key(before); });

@@ -79,8 +79,7 @@ void Model::compact(const wire::PackEntry& entry) {
     }
     const KeyHistory key(events_, keys_[{std::string(topic_in(event.topic)), event.key}]);
     const bool is_erased = topics_.at(event.topic).erased_keys.contains(wire::key_hash(event.key));
-    const bool may_go = was_compacted(event.topic) ? is_erased || key.may_lose(event, is_listed)
-                                                   : is_erased && level_ >= wire::Level::exact_floors;
+    const bool may_go = was_compacted(event.topic) ? is_erased || key.may_lose(event, is_listed) : is_erased;
     if (!may_go) { return verdict_.fail("compaction removes position " + std::to_string(event.position)); }
     const bool is_replaced = key.is_replaced(event);
     event.removed_by = applied_index_;

@@ -10,7 +10,6 @@ Model::Topic& Model::open_topic(const std::string& name) {
   const auto [known, is_new] = topics_.try_emplace(name);
   Topic& topic = known->second;
   if (is_new) {
-    topic.is_pinned = level_ < wire::Level::expiry;
     topic.created_after = events_.size();
     if (const auto earlier = forgotten_.find(name); earlier != forgotten_.end() && earlier->second != 0) {
       const ModelEvent& last = events_[earlier->second - 1];
@@ -78,7 +77,7 @@ void Model::end_topics(const wire::RetainEntry& entry) {
     const std::uint64_t idle_ms = expire_ms(name, topic);
     const bool is_leased =
         std::ranges::any_of(ids_.leases(), [&](const auto& each) { return each.first.topic == known->first; });
-    const bool has_timers = level_ >= wire::Level::lifecycle && !topic.timers.empty();
+    const bool has_timers = !topic.timers.empty();
     if (idle_ms == 0 || is_leased || has_timers || transactions_.has_batches_in(name) ||
         topic.since_ms + idle_ms > time_ms_ || schedule_.count_of(name) > 0) {
       ++coverage_.overtaken_expiries;
@@ -100,7 +99,7 @@ void Model::forget(std::uint32_t number) {
   std::uint64_t& last = forgotten_[name];
   if (!topic.positions.empty()) { last = topic.positions.back(); }
   forgotten_to_ = std::max(forgotten_to_, last);
-  if (level_ >= wire::Level::lifecycle) { consumers_.forget_topic(name); }
+  consumers_.forget_topic(name);
   producers_.forget_topic(name);
   transactions_.forget_topic(name);
   names_.erase(number);

@@ -53,7 +53,7 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
   }
   for (std::uint32_t i = 0; i < request.event_count && settings_of(partition).back().compact == true; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
-    const bool has_empty_key = level_ >= wire::Level::empty_keys && has_header_named(event, "$empty-key");
+    const bool has_empty_key = has_header_named(event, "$empty-key");
     if (event.key.empty() && !has_empty_key) { return wire::refusal(wire::RefusalKind::malformed, {}); }
   }
   wire::Published published;
@@ -69,7 +69,6 @@ wire::Outcome Model::apply_record_batch(const wire::PublishView& entry, const wi
 
 void Model::apply(const wire::KafkaEntry& entry, raft::Term term) {
   pass(entry.time_ms);
-  if (level_ < wire::Level::kafka) { return verdict_.fail("a KAFKA entry is committed below its feature level"); }
   wire::Stamp now = wire::stamp_of(applied_index_);
   for (const wire::KafkaChange& change : entry.changes) {
     wire::Outcome outcome;
@@ -86,7 +85,7 @@ void Model::apply(const wire::KafkaEntry& entry, raft::Term term) {
 }
 
 wire::Outcome Model::change_group_or_transaction(wire::KafkaChange change, raft::Term term, wire::Stamp now) {
-  if (level_ >= wire::Level::kafka_commits && change.action != wire::KafkaAction::extend_transaction) {
+  if (change.action != wire::KafkaAction::extend_transaction) {
     std::erase_if(change.offsets, [this](const wire::KafkaOffset& each) { return !has_partition(each.partition); });
   }
   if (change.is_of_transaction()) { return transactions_.apply(change, now); }

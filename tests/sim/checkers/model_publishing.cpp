@@ -16,9 +16,6 @@ namespace {
 
 void Model::apply(const wire::PublishView& entry) {
   pass(entry.time_ms());
-  if (entry.has_placed() && level_ < wire::Level::standby) {
-    return verdict_.fail("an event with a chosen partition is committed below its feature level");
-  }
   for (std::uint32_t number = 0; number < entry.request_count(); ++number) {
     const wire::RequestView request = entry.request(number);
     if (broker::takes_staged(request)) {
@@ -130,7 +127,7 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
     if (has_header_named(event, values::kLastMark)) { closing.insert(event.topic); }
   }
   const auto must_wait = [this](std::string_view topic) { return transactions_.is_publishing_to(std::string(topic)); };
-  if (level_ >= wire::Level::whole_transactions && std::ranges::any_of(closing, must_wait)) { return false; }
+  if (std::ranges::any_of(closing, must_wait)) { return false; }
   return !any_new || meets_expectations(entry, request);
 }
 

@@ -12,7 +12,6 @@ bool Model::was_compacted(std::string_view topic) const {
 }
 
 void Model::withdraw(const wire::TopicChange& change) {
-  if (level_ < wire::Level::removed_events) { return verdict_.fail("events are removed below the level for that"); }
   const bool keeps_latest = was_compacted(change.topic);
   if (keeps_latest && !change.removal.checks_keys) {
     ++coverage_.overtaken_withdrawals;

@@ -33,7 +33,6 @@ namespace {
 /// From this entry on, nothing below the floors is found, neither events nor their ids.
 void Model::apply(const wire::RetainEntry& entry) {
   if (entry.time_note) {
-    if (level_ < wire::Level::guarded_rows) { verdict_.fail("a leap of log time is noted below its feature level"); }
     if (entry.time_note->is_ahead && level_ < wire::Level::dated_lead) {
       verdict_.fail("a lead of log time is noted below its feature level");
     }
@@ -42,7 +41,7 @@ void Model::apply(const wire::RetainEntry& entry) {
   }
   pass(entry.time_ms);
   if (entry.idle_as_of_ms != 0) {
-    if (level_ < wire::Level::guarded_rows || entry.idle_as_of_ms > time_ms_) {
+    if (entry.idle_as_of_ms > time_ms_) {
       return verdict_.fail("entry " + std::to_string(applied_index_.value) + " may not remove idle rows");
     }
     constexpr int kRounds = 16;
@@ -53,7 +52,7 @@ void Model::apply(const wire::RetainEntry& entry) {
     const auto known = topics_.find(floor.topic);
     if (known == topics_.end()) { continue; }
     Topic& topic = known->second;
-    const bool says_what_goes = level_ >= wire::Level::packs && floor.removed_to != Position{};
+    const bool says_what_goes = floor.removed_to != Position{};
     const bool counts = says_what_goes ? floor.from.value == topic.first_offset : packed_to_ == raft::Index{};
     if (!counts || floor.first_offset.value <= topic.first_offset) { continue; }
     if (says_what_goes && floor.removed_to.value <= topic.created_after) { continue; }
@@ -71,7 +70,7 @@ void Model::apply(const wire::RetainEntry& entry) {
     verdict_.fail("entry " + std::to_string(applied_index_.value) + " ends claims that are not old enough");
   }
   const raft::Index claims_before = std::min(entry.claims_before, applied_index_);
-  ids_.end_claims(claims_before, level_ >= wire::Level::packs ? entry.claims_before_ms : 0);
+  ids_.end_claims(claims_before, entry.claims_before_ms);
   std::erase_if(claim_entries_, [claims_before](raft::Index index) { return index < claims_before; });
   follow_floors();
 }
@@ -82,7 +81,6 @@ void Model::check_floor(const Topic& topic, const wire::Floor& floor) {
   if (first > topic.positions.size()) { return verdict_.fail(what + " is beyond its events"); }
   const ModelEvent& last = events_[topic.positions[first - 1] - 1];
   if (first < topic.positions.size() && events_[topic.positions[first] - 1].log_index == last.log_index) {
-    if (level_ < wire::Level::exact_floors) { return verdict_.fail(what + " lies within an entry"); }
     ++coverage_.inner_floors;
   }
   const auto of_entry = std::ranges::upper_bound(topic.positions, position_before(last.log_index));
@@ -203,7 +201,7 @@ void Model::apply(const wire::TopicEntry& entry) {
 }
 
 void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCause cause) {
-  const bool has_survivors = cause == broker::LossCause::expired && level_ >= wire::Level::lifecycle;
+  const bool has_survivors = cause == broker::LossCause::expired;
   for (auto& [each, partition] : topics_) {
     if (topic_in(each) == name) { raise_floor(partition, partition.positions.size()); }
   }
@@ -218,7 +216,7 @@ void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCaus
   topic.erased_keys.clear();
   ids_.remove_topic(name);
   producers_.remove_topic(name);
-  if (level_ >= wire::Level::kafka_commits && !has_survivors) { consumers_.forget_topic(name); }
+  if (!has_survivors) { consumers_.forget_topic(name); }
   schedule_.cancel_topic(name, applied_index_);
   transactions_.remove_topic(name, wire::stamp_of(applied_index_));
 }
@@ -228,9 +226,8 @@ void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCaus
 /// An entry that does not fit the packs that there are changes nothing.
 void Model::apply(const wire::PackEntry& entry) {
   pass(entry.time_ms);
-  if (level_ < wire::Level::packs) { return verdict_.fail("a PACK entry is committed below its feature level"); }
   coverage_.erasures += entry.action == wire::PackAction::erase ? 1 : 0;
-  if (entry.action == wire::PackAction::erase && level_ >= wire::Level::lifecycle) {
+  if (entry.action == wire::PackAction::erase) {
     erasure_at_ = applied_index_;
     erasure_to_ = entry.last;
     for (auto& [name, topic] : topics_) {
@@ -239,13 +236,9 @@ void Model::apply(const wire::PackEntry& entry) {
     }
   }
   if (entry.action == wire::PackAction::mark || entry.action == wire::PackAction::erase) { return; }
-  if (entry.action == wire::PackAction::archive) {
-    if (level_ < wire::Level::upload_bound) { verdict_.fail("a bound of uploads is committed below its level"); }
-    return;
-  }
+  if (entry.action == wire::PackAction::archive) { return; }
   if (entry.action == wire::PackAction::recount) {
     ++coverage_.recounts;
-    if (level_ < wire::Level::kept_usage) { verdict_.fail("a recount is committed below its level"); }
     return;
   }
   if (entry.action == wire::PackAction::store) { return record(entry); }

@@ -12,7 +12,6 @@ const ModelDelayed* Model::find_delayed(std::string_view topic, std::string_view
 }
 
 void Model::schedule_event(const wire::EventView& envelope) {
-  if (level_ < wire::Level::schedule) { return verdict_.fail("an event is delayed below the feature level for that"); }
   const broker::DelayedEvent delayed = broker::open_envelope(envelope, time_ms_).value();
   const std::string topic(delayed.event.topic);
   const std::uint64_t position = store(envelope);

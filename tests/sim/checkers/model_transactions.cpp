@@ -7,7 +7,6 @@
 namespace weir::sim {
 
 wire::Outcome Model::stage_batch(const wire::EventView& envelope, const wire::ProducerBatch& batch) {
-  if (level_ < wire::Level::transactions) { verdict_.fail("a batch is staged below the feature level for that"); }
   const std::string partition(envelope.key);
   if (!has_partition(partition)) { return wire::refusal(wire::RefusalKind::no_topic, {}); }
   const broker::StagedRecords staged = broker::open_staged(envelope).value();
@@ -15,7 +14,7 @@ wire::Outcome Model::stage_batch(const wire::EventView& envelope, const wire::Pr
   if (is_closed(partition)) { return wire::refusal(wire::RefusalKind::topic_closed, {}); }
   const std::string topic(topic_in(partition));
   std::map<std::string, std::string> reserved;
-  for (std::uint32_t i = 0; level_ >= wire::Level::whole_transactions && i < staged.records.event_count(); ++i) {
+  for (std::uint32_t i = 0; i < staged.records.event_count(); ++i) {
     const wire::EventView record = staged.records.event(i);
     const std::string id(record.id);
     if (id.empty() || !ids_.remembers_ids(topic)) { continue; }
@@ -44,8 +43,7 @@ void Model::take_staged(const wire::PublishView& entry, const wire::RequestView&
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView record = entry.event(request.first_event + i);
     const KnownId* const known = ids_.find({std::string(topic_in(record.topic)), "", std::string(record.id)});
-    if (known != nullptr &&
-        (level_ < wire::Level::whole_transactions || events_[known->position - 1].body == record.body)) {
+    if (known != nullptr && events_[known->position - 1].body == record.body) {
       ++coverage_.staged_duplicates;
     } else if (!is_closed(record.topic)) {
       store(record);

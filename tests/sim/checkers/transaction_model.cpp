@@ -198,8 +198,8 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
   if (row.decided != 0 && change.transactor.observed < row.opened) { return refused_as(wire::RefusalKind::maybe_late); }
   intents_.took_effect(intent_of(change.transactor), row.opened, "EndTxn");
   row.decided = now;
-  const bool is_refused = commits && level_ >= wire::Level::whole_transactions &&
-                          std::ranges::any_of(row.content.partitions | std::views::values, &Partition::is_closed);
+  const bool is_refused =
+      commits && std::ranges::any_of(row.content.partitions | std::views::values, &Partition::is_closed);
   if (is_refused) { intents_.refused(row.opened); }
   if (commits && !is_refused) {
     std::size_t bytes = 0;
@@ -211,7 +211,7 @@ wire::Outcome TransactionModel::end(Row& row, const wire::KafkaChange& change, w
   } else {
     ++coverage_.aborted_transactions;
     row.aborted = now;
-    become_idle(row, is_refused && level_ >= wire::Level::refused_commits ? State::refused : State::aborted);
+    become_idle(row, is_refused ? State::refused : State::aborted);
   }
   if (is_refused) { return refused_as(wire::RefusalKind::topic_closed); }
   return wire::KafkaChanged{.number = now};

@@ -33,6 +33,7 @@ wire::Hello hello_of(const std::string& name, const std::string& cluster_id, std
   hello.node = name;
   hello.incarnation = incarnation;
   hello.boot_nonce = 77;
+  hello.level = wire::kLevelKnown;
   hello.members = members;
   hello.raft_address = name + ":7401";
   hello.http_address = name + ":7400";

@@ -36,7 +36,7 @@ class NodeFixture {
   void restart();
   /// start(), and all peers connected as members.
   void join();
-  /// Ticks until this node leads, with the votes of n2 and n3, and its NOOP is committed.
+  /// Ticks until this node leads, with the votes of n2 and n3, and its NOOP and LEVEL are applied.
   void lead();
   /// Writes reach the disk and the peers in `obedient` answer what they are asked, until nothing moves any more.
   void settle();

@@ -41,7 +41,7 @@ void Tiering::check_objects() {
 }
 
 void Tiering::tick() {
-  if (node_.state.level() < wire::Level::packs) { return; }
+  if (node_.life.only_replays()) { return; }
   follow_fence();
   if (!orders_ && should_write()) { begin_to_write(); }
   for (const wire::CopyMessage& message : std::exchange(to_self_, {})) { receive(node_.self.id(), message); }

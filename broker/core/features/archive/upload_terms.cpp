@@ -31,7 +31,7 @@ bool UploadTerms::may_have_uploaded(raft::Index index) const {
 }
 
 bool UploadTerms::may_upload() const {
-  return state_.level() < wire::Level::upload_bound || state_.upload_bound().term == replica_.raft().current_term();
+  return state_.upload_bound().term == replica_.raft().current_term();
 }
 
 }  // namespace weir::broker

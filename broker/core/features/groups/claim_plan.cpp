@@ -6,8 +6,7 @@
 namespace weir::broker {
 namespace {
 
-/// Of so many ranges that are due, the lowest come first. No group has more below Level::dispatch, where they must, and
-/// no ordered one has.
+/// Of so many ranges that are due, the lowest come first. No ordered group has more.
 constexpr std::size_t kDueRangesSeen = wire::kLanesMax;
 /// From this many on, retries take turns with new events.
 constexpr std::size_t kManyRetries = 64;
@@ -26,8 +25,7 @@ constexpr std::size_t kOrderedReadAhead = 4;
 
 ClaimPlan::ClaimPlan(const Groups& groups, const Group& group, Groups::Now now, Turn turn)
     : order_(group.order), known_losses_(group.known_losses) {
-  const bool dispatches = now.level >= wire::Level::dispatch;
-  const bool may_split = !dispatches || groups.has_room(group, Groups::Growth::split, now.level);
+  const bool may_split = groups.has_room(group, Groups::Growth::split, now.level);
   std::vector<const GroupRange*> due;
   std::size_t seen = 0;
   std::uint64_t retries = 0;  // the claims that they take
@@ -38,7 +36,7 @@ ClaimPlan::ClaimPlan(const Groups& groups, const Group& group, Groups::Now now, 
     retries += Group::comes_singly(*range, now.level) ? range->events() : 1;
   }
   std::ranges::sort(due, {}, [](const GroupRange* range) { return std::pair(range->from, range->lane); });
-  puts_new_first_ = dispatches && !is_ordered() && turn == Turn::new_events && retries >= kManyRetries &&
+  puts_new_first_ = !is_ordered() && turn == Turn::new_events && retries >= kManyRetries &&
                     groups.has_room(group, Groups::Growth::new_events, now.level);
   has_all_ranges_ = is_ordered() || due.size() <= kWantsPerPlan;
   if (!has_all_ranges_) { due.resize(kWantsPerPlan); }

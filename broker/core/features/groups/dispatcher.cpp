@@ -77,12 +77,8 @@ std::uint64_t Dispatcher::now_ms() const {
   return log_time_.now(state_.time_ms(), clock_);
 }
 
-bool Dispatcher::is_for_leader() const {
-  return state_.level() >= wire::Level::dispatch && !replica_.leads();
-}
-
 void Dispatcher::set_wake(const Desk& desk) {
-  wakes_.set(desk.group, desk.wants.empty() || is_for_leader() ? 0 : desk.wake_ms);
+  wakes_.set(desk.group, desk.wants.empty() || !replica_.leads() ? 0 : desk.wake_ms);
 }
 
 void Dispatcher::set_timeout(const WaitingWant& want) {
@@ -127,10 +123,10 @@ void Dispatcher::wake_due() {
     was_for_leader_ = false;
     return;
   }
-  if (is_for_leader() && !was_for_leader_) {
+  if (!replica_.leads() && !was_for_leader_) {
     for (const auto& [group, desk] : desks_) { set_wake(*desk); }
   }
-  was_for_leader_ = is_for_leader();
+  was_for_leader_ = !replica_.leads();
   const std::uint64_t now = now_ms();
   for (const std::string& name : wakes_.take_due(now)) {
     ++checks_;
@@ -142,7 +138,7 @@ void Dispatcher::wake_due() {
       // While ranges may be due, the desk remembers whose turn it is. Else a slow worker would get only new events.
       const Group* const group = state_.groups().find(name);
       if (group == nullptr || group->ranges.due().empty()) { desks_.erase(name); }
-    } else if (is_for_leader() || desk->wake_ms <= now) {
+    } else if (!replica_.leads() || desk->wake_ms <= now) {
       wake(name);
     } else {
       set_wake(*desk);
@@ -190,12 +186,12 @@ void Dispatcher::wake(std::string_view group) {
 
 void Dispatcher::begin(const DeskPtr& desk) {
   desk->has_news = false;
-  if (is_for_leader()) {
+  if (!replica_.leads()) {
     for (auto& want : desk->wants.take_if(is_any_want)) { hooks_.give_back(std::move(want.job)); }
     return end(desk, 0);
   }
   // Until an entry of its own term is applied, a leader may not know all claims.
-  if (replica_.leads() && !replica_.is_in_own_term(state_.applied_index())) { return end(desk, 0); }
+  if (!replica_.is_in_own_term(state_.applied_index())) { return end(desk, 0); }
   const auto has_lease = [this](const WaitingWant& want) { return earlier_lease(want.asked()).has_value(); };
   for (auto& want : desk->wants.take_if(has_lease, kWantsPerPlan)) {
     want.job.answer(earlier_lease(want.asked()).value_or(without_lease(wire::GroupWhat::idle)));
@@ -263,15 +259,10 @@ void Dispatcher::propose(const RoundPtr& round, WaitingWant want, ClaimPlan::Cla
   wire::GroupChange change{.group = round->desk->group,
                            .action = wire::GroupAction::claim,
                            .lease_ms = want.asked().lease_ms,
-                           .kind = claim.kind};
-  if (state_.level() >= wire::Level::dispatch) {
-    change.order = round->plan.order();
-    change.parts = claim.parts;
-    change.claim_id = want.asked().claim_id;
-  } else {
-    change.from = claim.parts.front().from;
-    change.to = claim.parts.front().to;
-  }
+                           .kind = claim.kind,
+                           .order = round->plan.order(),
+                           .parts = claim.parts,
+                           .claim_id = want.asked().claim_id};
   const std::uint64_t left_us = want.job.deadline_us - std::min(want.job.deadline_us, clock_.steady_us());
   hooks_.write(std::move(change), static_cast<std::uint32_t>(left_us / 1000),
                scope().guard([this, round, want = std::move(want),
@@ -305,15 +296,9 @@ void Dispatcher::claimed(const RoundPtr& round, WaitingWant want, std::vector<wi
 
 void Dispatcher::written(const RoundPtr& round) {
   if (--round->writes > 0) { return; }
-  const auto go_on = [this, round](bool /*has_caught_up*/) {
-    const Group* const group = state_.groups().find(round->desk->group);
-    round->desk->has_news = !round->was_refused || group == nullptr || group->generation != round->generation;
-    end(round->desk, now_ms() + kRefusedPauseMs);
-  };
-  if (replica_.leads()) { return go_on(true); }
-  // The next round must know of these claims, and of those of other nodes.
-  reads_.barrier(clock_.deadline_us(kRoundTimeoutMs), scope().guard(go_on));
-  turns_.ask();
+  const Group* const group = state_.groups().find(round->desk->group);
+  round->desk->has_news = !round->was_refused || group == nullptr || group->generation != round->generation;
+  end(round->desk, now_ms() + kRefusedPauseMs);
 }
 
 void Dispatcher::sleep(const RoundPtr& round) {

@@ -1,6 +1,6 @@
 // Turns the wants of workers into claims (docs/design/groups.md#the-leader-hands-out-claims). Each group has one round
 // at a time: it plans claims for all who wait, proposes them together, and answers when they are applied. Wants that
-// get nothing wait here. From Level::dispatch on only the leader does this; below it, the node that the worker asked.
+// get nothing wait here. Only the leader does this.
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
@@ -75,8 +75,6 @@ class Dispatcher : public Task {
   using RoundPtr = std::shared_ptr<Round>;
 
   [[nodiscard]] std::uint64_t now_ms() const;
-  /// Whether another node must serve the wants.
-  [[nodiscard]] bool is_for_leader() const;
   /// Sets when wake_due() examines the desk. Call this when its round has ended, or wants have left it.
   void set_wake(const Desk& desk);
   /// Sets when tick() examines the desk for this want.

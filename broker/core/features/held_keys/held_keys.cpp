@@ -85,7 +85,7 @@ std::optional<HoldLoss> HeldKeys::loss_of(const HeldKey& key) const {
 }
 
 void HeldKeys::send(wire::HoldReport report) {
-  if (report.timers.empty() || node_.state.level() < wire::Level::held_keys) { return; }
+  if (report.timers.empty()) { return; }
   const raft::NodeId leader = node_.replica.raft().leader();
   if (node_.replica.leads()) {
     expiry_->hear(report);

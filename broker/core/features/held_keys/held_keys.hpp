@@ -21,7 +21,7 @@ class HeldKeys final : public Feature {
   ~HeldKeys() override;
 
   /// Keeps the key of a stored event from expiring, until release(). `lost` runs, once and later, if the key's timer
-  /// ends or passes to another event. Requires Level::held_keys.
+  /// ends or passes to another event.
   void hold(HeldKey key, HoldLost lost);
   /// The key expires one ttl from now. Does nothing if the hold is lost.
   void release(Position position) { holds_.erase(position); }

@@ -61,9 +61,7 @@ void KeyExpiry::tick() {
 void KeyExpiry::watch_for_pause(std::uint64_t now_us) {
   constexpr std::uint64_t kTicksBetweenCallsMax = 10;
   const std::uint64_t gap_ms = (now_us - std::exchange(ticked_us_, now_us)) / 1000;
-  if (gap_ms > kLeaderPauseMs + (kTicksBetweenCallsMax * tick_ms_) && state_.level() >= wire::Level::held_keys) {
-    reports_due_us_ = now_us + kAfterLeaderPauseUs;
-  }
+  if (gap_ms > kLeaderPauseMs + (kTicksBetweenCallsMax * tick_ms_)) { reports_due_us_ = now_us + kAfterLeaderPauseUs; }
 }
 
 KeyExpiry::Place KeyExpiry::take_start(std::uint64_t now_us) {

@@ -51,7 +51,7 @@ void Coordinator::take(ConsumerCall call, ConsumerDone done) {
 
 ConsumerError Coordinator::check(const ConsumerCall& call) const {
   if (!replica_.leads()) { return ConsumerError::not_coordinator; }
-  if (!is_current() || state_.level() < wire::Level::kafka) { return ConsumerError::unavailable; }
+  if (!is_current()) { return ConsumerError::unavailable; }
   if (call.action != ConsumerAction::join) { return ConsumerError::none; }
   // What the log would refuse later is refused now.
   wire::KafkaChange alone{.action = wire::KafkaAction::rebalance,

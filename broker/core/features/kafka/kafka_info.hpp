@@ -11,7 +11,6 @@
 
 #include "broker/core/ports/reading.hpp"
 #include "wire/kafka.hpp"
-#include "wire/level.hpp"
 
 namespace weir::broker {
 
@@ -115,8 +114,8 @@ struct FoundPartition {
   std::uint32_t count = 0;  ///< the partitions of its topic; 0 = there is no such topic
   bool exists = false;
   PartitionInfo info = {};
-  TopicUuid topic = {};           ///< only if it exists
-  bool keeps_copied_ids = false;  ///< as all do below Level::copied_ids
+  TopicUuid topic = {};  ///< only if it exists
+  bool keeps_copied_ids = false;
   bool is_compacted = false;
   /// Of a topic that has expired and will be forgotten: when Kafka's clients last kept its name; 0 = never.
   std::optional<std::uint64_t> name_kept_ms = {};
@@ -124,7 +123,6 @@ struct FoundPartition {
 struct FoundPartitions {
   std::vector<FoundPartition> partitions;  ///< in the order of the names
   Position applied;
-  wire::Level level = wire::Level::first;
 };
 
 }  // namespace weir::broker

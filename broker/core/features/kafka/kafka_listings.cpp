@@ -14,15 +14,14 @@ namespace {
   const auto [topic, number] = values::split_partition(name);
   const auto id = state.topics().find_live(topic);
   const std::uint32_t count = id ? state.topics()[*id].partitions : 0U;
-  const auto expired = id || state.level() < wire::Level::lifecycle ? std::nullopt : state.topics().find_expired(name);
+  const auto expired = id ? std::nullopt : state.topics().find_expired(name);
   if (expired && state.topics()[*expired].may_be_forgotten()) {
     return {.name_kept_ms = state.topics()[*expired].used_ms};
   }
   if (number >= count) { return {.count = count}; }
   PartitionInfo info = state.topics().partition(name);
   info.first_offset = std::max(info.first_offset, state.kafka().notes.deleted_before(name));
-  const bool keeps_copied_ids =
-      state.level() < wire::Level::copied_ids || state.topics()[*id].settings.keeps_copied_ids == true;
+  const bool keeps_copied_ids = state.topics()[*id].settings.keeps_copied_ids == true;
   return {.count = count,
           .exists = true,
           .info = info,
@@ -46,7 +45,7 @@ std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string
   next = std::clamp(next, info.first_offset, info.next_offset);
   const std::uint64_t lag = info.next_offset - next;
   group.lag += lag;
-  if (lag > 0 && state.level() >= wire::Level::kafka_commits) {
+  if (lag > 0) {
     const std::uint64_t since_ms =
         std::max(state.kafka().groups.moved_ms(group.name, partition), stored_by_ms(state, partition, next));
     group.waiting_since_ms = group.waiting_since_ms == 0 ? since_ms : std::min(group.waiting_since_ms, since_ms);
@@ -100,7 +99,7 @@ void add_lags(const StateView& state, KafkaGroupInfo& group, const wire::KafkaGe
 }  // namespace
 
 FoundPartitions find_partitions(const StateView& state, std::span<const std::string> names) {
-  FoundPartitions found{.partitions = {}, .applied = state.last_position(), .level = state.level()};
+  FoundPartitions found{.partitions = {}, .applied = state.last_position()};
   found.partitions.reserve(names.size());
   for (const std::string& name : names) { found.partitions.push_back(find_partition(state, name)); }
   return found;

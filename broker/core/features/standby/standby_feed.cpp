@@ -74,9 +74,9 @@ void StandbyFeed::remember(Change change) {
 }
 
 void StandbyFeed::read(const Pattern& pattern, std::optional<StandbyCursor> after, StandbyDone done) {
-  auto refused = node_.levels.refuse_below(wire::Level::standby);
-  if (node_.life.has_failed()) { refused = wire::refusal(wire::RefusalKind::unfit, node_.life.why()); }
-  if (refused) { return done(std::unexpected(*std::move(refused))); }
+  if (node_.life.has_failed()) {
+    return done(std::unexpected(wire::refusal(wire::RefusalKind::unfit, node_.life.why())));
+  }
   if (fetches_.size() >= kFeedFetchesMax) {
     return done(std::unexpected(wire::refusal(wire::RefusalKind::overloaded, "too many standbys read at once; retry")));
   }

@@ -26,8 +26,7 @@ class StandbyFeed final : public Feature {
   explicit StandbyFeed(const Kernel& kernel);
   ~StandbyFeed() override;
 
-  /// Has only topics that match `pattern`, and patterns that it covers. Call after Node::barrier(). Refused below
-  /// Level::standby.
+  /// Has only topics that match `pattern`, and patterns that it covers. Call after Node::barrier().
   void read(const Pattern& pattern, std::optional<StandbyCursor> after, StandbyDone done);
 
   void applied(const DecodedEntry& entry, const Applied& applied) override;

@@ -289,7 +289,7 @@ void Checkpoints::applied(LocalState& state, const Digest& digest, const Decoded
   applied_index_ = entry.index;
   applied_term_ = entry.term;
   const bool due = applied_bytes_ >= limits_.applied_bytes || state.delta_bytes() >= limits_.delta_bytes || restated_;
-  if (due && !saving_ && !loading_) { take(state, digest, config, founding_data); }
+  if (due && !saving_ && !loading_ && !life_.only_replays()) { take(state, digest, config, founding_data); }
 }
 
 void Checkpoints::poll(LocalState& state, const Digest& digest, const raft::Entry& config,
@@ -297,6 +297,8 @@ void Checkpoints::poll(LocalState& state, const Digest& digest, const raft::Entr
   if (loading_) { return; }
   const bool is_early = is_time_for_early_one();
   if (!saving_ && !moving_ids_ && storage::has_damaged(state.ids().runs())) { mend_id_runs(); }
+  // The release that wrote this log can still start from the directory.
+  if (life_.only_replays()) { return; }
   // While one is being saved, nobody knows yet which will be the last one without these ids: if saving fails, the next
   // one may belong to the same entry.
   if (!restating_ && !saving_ && is_restating_due(state)) {

@@ -18,13 +18,9 @@ std::expected<void, ChangeRefusal> Purges::admit() const {
     return std::unexpected(ChangeRefusal{.kind = kind, .detail = std::move(detail)});
   };
   if (!replica_.leads()) { return refuse(ChangeRefusalKind::not_leader, "not the leader"); }
-  // Until then, the leader may not know of all removals that were acknowledged, nor the level.
-  const raft::Raft& raft = replica_.raft();
-  if (raft.term_at(raft.commit_index()) != raft.current_term()) {
+  // Until then, the leader may not know of all removals that were acknowledged.
+  if (!replica_.is_in_own_term(replica_.raft().commit_index())) {
     return refuse(ChangeRefusalKind::busy, "the leader is new; try again");
-  }
-  if (auto refused = levels_.refuse_below(wire::Level::packs)) {
-    return refuse(ChangeRefusalKind::level_too_low, std::move(refused->detail));
   }
   if (waiters_.size() == kPurgeWaitersMax) {
     return refuse(ChangeRefusalKind::busy, std::to_string(kPurgeWaitersMax) + " purges are waiting already; try again");
@@ -55,9 +51,7 @@ void Purges::tick() {
     return;
   }
   for (const wire::Member& member : members_.all()) {
-    if (state_.level() >= wire::Level::packs && roster_.is_current(member.node)) {
-      static_cast<void>(network_.send(member.node, wire::PackPoll{}));
-    }
+    if (roster_.is_current(member.node)) { static_cast<void>(network_.send(member.node, wire::PackPoll{})); }
   }
   // A caller who is answered may call again at once.
   for (Waiter& waiter : std::exchange(waiters_, {})) {

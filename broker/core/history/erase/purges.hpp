@@ -16,7 +16,6 @@
 #include "broker/core/history/erase/envelope_sweep.hpp"
 #include "broker/core/history/erase/erasure.hpp"
 #include "broker/core/history/packer/pack_proposals.hpp"
-#include "broker/core/members/levels.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/members/roster.hpp"
 #include "broker/core/tasks/task.hpp"
@@ -28,15 +27,13 @@ class Purges : public Task {
   /// RetentionProposals::erase_to.
   using TrimmedTo = std::function<std::optional<raft::Index>(raft::Index)>;
 
-  Purges(const Self& self, const Members& members, const Roster& roster, const Levels& levels, const Replica& replica,
-         const LocalState& state, const Erasure& erasure, PackProposals& proposals, EnvelopeSweeps& sweeps,
-         TrimmedTo trimmed_to, PeerNetwork& network, const Clock& clock)
+  Purges(const Self& self, const Members& members, const Roster& roster, const Replica& replica, const Erasure& erasure,
+         PackProposals& proposals, EnvelopeSweeps& sweeps, TrimmedTo trimmed_to, PeerNetwork& network,
+         const Clock& clock)
       : self_(self),
         members_(members),
         roster_(roster),
-        levels_(levels),
         replica_(replica),
-        state_(state),
         erasure_(erasure),
         proposals_(proposals),
         sweeps_(sweeps),
@@ -73,9 +70,7 @@ class Purges : public Task {
   const Self& self_;
   const Members& members_;
   const Roster& roster_;
-  const Levels& levels_;
   const Replica& replica_;
-  const LocalState& state_;
   const Erasure& erasure_;
   PackProposals& proposals_;
   EnvelopeSweeps& sweeps_;

@@ -16,7 +16,7 @@ class PackBacklog {
 
   /// What this node can do about its unpacked log.
   enum class Packing : std::uint8_t {
-    unavailable = 1,  ///< the cluster is below wire::Level::packs, or a snapshot is replacing the log
+    unavailable = 1,  ///< the node only replays, or a snapshot is replacing the log
     /// The disk has no room for the next pack, or a follower has built all that was cut. Refusing events would end
     /// neither.
     blocked = 2,

@@ -35,8 +35,7 @@ constexpr std::size_t kForgottenPerCut = 32'768;
 
 /// Whether an erasure must read events to find out which go.
 [[nodiscard]] bool erases_by_key(const LocalState& state) {
-  return state.topics().has_compacted() ||
-         (state.level() >= wire::Level::exact_floors && !state.tables().erased_keys.rows().empty());
+  return state.topics().has_compacted() || !state.tables().erased_keys.rows().empty();
 }
 
 /// The end of the log files of which retention has left nothing but ids that are remembered forever; 0 = there are
@@ -98,7 +97,7 @@ void PackProposals::erase_to(raft::Index index) {
 }
 
 void PackProposals::tick() {
-  if (!replica_.leads() || state_.level() < wire::Level::packs || disk_.packs() == nullptr) { return; }
+  if (!replica_.leads() || disk_.packs() == nullptr) { return; }
   // Until an entry of its own term is applied, a leader may not know all packs.
   if (state_.applied_index() < proposed_ || !replica_.is_in_own_term(state_.applied_index())) { return; }
   // Half of the time is left for the purge itself, and for members that lag.
@@ -374,7 +373,7 @@ TopicPositions PackProposals::pressed_in_packs() const {
 }
 
 std::optional<std::uint64_t> PackProposals::recounted_floors() const {
-  if (state_.level() < wire::Level::kept_usage || !state_.topics().defaults().has_quotas()) { return std::nullopt; }
+  if (!state_.topics().defaults().has_quotas()) { return std::nullopt; }
   return state_.topics().compacted_floors();
 }
 

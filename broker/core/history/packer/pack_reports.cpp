@@ -14,7 +14,7 @@ constexpr std::uint64_t kRepeatReportUs = 1'000'000;
 
 void PackReports::tick() {
   const wire::PackReport own = own_();
-  if (state_.level() < wire::Level::packs || !(has_wish(own) || sent_.lacks_room)) { return; }
+  if (!has_wish(own) && !sent_.lacks_room) { return; }
   const raft::NodeId leader = replica_.raft().leader();
   if (replica_.leads()) {
     sent_ = {};

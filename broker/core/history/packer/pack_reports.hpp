@@ -9,7 +9,6 @@
 
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/history/packer/pack_proposals.hpp"
-#include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "wire/peer_message.hpp"
@@ -19,14 +18,9 @@ namespace weir::broker {
 class PackReports : public Task {
  public:
   /// `own` returns what this node has to report now.
-  PackReports(const LocalState& state, const Replica& replica, PackProposals& proposals, PeerNetwork& network,
-              const Clock& clock, std::function<wire::PackReport()> own)
-      : state_(state),
-        replica_(replica),
-        proposals_(proposals),
-        network_(network),
-        clock_(clock),
-        own_(std::move(own)) {}
+  PackReports(const Replica& replica, PackProposals& proposals, PeerNetwork& network, const Clock& clock,
+              std::function<wire::PackReport()> own)
+      : replica_(replica), proposals_(proposals), network_(network), clock_(clock), own_(std::move(own)) {}
 
   /// A follower sends its report if it has a wish, or has room again.
   void tick() override;
@@ -37,7 +31,6 @@ class PackReports : public Task {
   void grant(const wire::PackReport& report);
 
  private:
-  const LocalState& state_;
   const Replica& replica_;
   PackProposals& proposals_;
   PeerNetwork& network_;

@@ -20,6 +20,9 @@ void LostPacks::give_up(std::uint64_t number, GiveUp how, GiveUpDone done) {
     done(std::unexpected(ChangeRefusal{.kind = kind, .detail = std::move(detail)}));
   };
   if (!replica_.leads()) { return refused(ChangeRefusalKind::not_leader, "not the leader"); }
+  if (!replica_.is_in_own_term(state_.applied_index())) {
+    return refused(ChangeRefusalKind::busy, "the leader is new; try again");
+  }
   if (request_) { return refused(ChangeRefusalKind::busy, "another pack is being given up; try again"); }
   if (disk_.bucket() == nullptr) {
     return refused(ChangeRefusalKind::conflict, std::string("the leader has no bucket") + kIfFileIsLost);

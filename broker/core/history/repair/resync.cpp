@@ -19,7 +19,7 @@ constexpr std::uint64_t kStuckUs = 35'000'000;
 // --- the member
 
 void Resync::tick() {
-  if (!life_.may_resync() || state_.level() < wire::Level::resync || !replica_.lacks_room_to_follow()) {
+  if (!life_.may_resync() || !replica_.lacks_room_to_follow()) {
     stuck_.reset();
   } else if (!stuck_ || stuck_->at != replica_.raft().durable_index()) {
     stuck_ = Stuck{.at = replica_.raft().durable_index(), .since_us = clock_.steady_us()};

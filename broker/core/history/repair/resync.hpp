@@ -11,7 +11,6 @@
 #include "broker/core/history/objects/bucket_link.hpp"
 #include "broker/core/history/repair/pack_healing.hpp"
 #include "broker/core/ports/ports.hpp"
-#include "broker/core/state/query/state_view.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "wire/peer_message.hpp"
 
@@ -19,10 +18,9 @@ namespace weir::broker {
 
 class Resync : public Task {
  public:
-  Resync(const StateView& state, const Replica& replica, const PackHealing& healing, BucketLink& bucket, Disk& disk,
-         PeerNetwork& network, const Clock& clock, Life& life)
-      : state_(state),
-        replica_(replica),
+  Resync(const Replica& replica, const PackHealing& healing, BucketLink& bucket, Disk& disk, PeerNetwork& network,
+         const Clock& clock, Life& life)
+      : replica_(replica),
         healing_(healing),
         bucket_(bucket),
         disk_(disk),
@@ -49,7 +47,6 @@ class Resync : public Task {
   [[nodiscard]] bool are_packs_safe() const;
   [[nodiscard]] std::uint64_t data_bytes() const;
 
-  const StateView& state_;
   const Replica& replica_;
   const PackHealing& healing_;
   BucketLink& bucket_;

@@ -18,16 +18,15 @@ constexpr std::size_t kRestBytes = 4096;
 }  // namespace
 
 std::string StateMachine::save() const {
-  ImageWriter image = ImageWriter::of_version(version_for(tables_));
+  ImageWriter image;
   save_head(image);
   save_tables(tables_, *built_, image);
-  return image.finish(kStateMagic, image.version());
+  return image.finish(kStateMagic, kStateVersion);
 }
 
 void StateMachine::begin_saving(std::string before) {
   WEIR_CHECK(!is_applying());
-  saving_ = Saving{.image = ImageWriter::of_version(version_for(tables_), std::move(before)),
-                   .tables = TablesSaving(tables_, *built_)};
+  saving_ = Saving{.image = ImageWriter(std::move(before)), .tables = TablesSaving(tables_, *built_)};
   // Reserves everything at once: an image that grew would be copied.
   saving_->image.reserve(saving_->tables.bytes() + kRestBytes);
   save_head(saving_->image);
@@ -35,11 +34,11 @@ void StateMachine::begin_saving(std::string before) {
 
 std::optional<std::string> StateMachine::go_on_saving(std::size_t looks) {
   if (!saving_->tables.go_on(tables_, looks, saving_->image)) {
-    saving_->image.update_checksum(kStateMagic, saving_->image.version());
+    saving_->image.update_checksum(kStateMagic, kStateVersion);
     return std::nullopt;
   }
   Saving saving = *std::exchange(saving_, std::nullopt);
-  return saving.image.finish(kStateMagic, saving.image.version());
+  return saving.image.finish(kStateMagic, kStateVersion);
 }
 
 void StateMachine::save_head(ImageWriter& image) const {
@@ -71,6 +70,7 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
   tables_.topics.date_earlier_losses(level_since(wire::Level::dated_losses).value_or(applied_index_), {});
   if (const auto since = level_since(wire::Level::expiry)) { tables_.topics.allow_expiry(*since); }
   tables_.topics.set_level(level());
+  tables_.groups.raise(level());
   if (has_packs) {
     tables_.senders.take(tables_.topics.defaults());
     tables_.ids.pack_claims(tables_.packs.packed_to());

@@ -69,16 +69,9 @@ std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::
 }
 
 void settle_start(wire::GroupChange& asked, const StateView& state) {
-  if (state.level() >= wire::Level::packs && asked.start == wire::GroupStart::time && asked.to == Position{}) {
-    const Position first = std::max(state.events().first_at(asked.time_ms), state.built().last_position().next());
-    if (first <= state.last_position()) { asked.to = first; }
-  }
-  if (state.level() >= wire::Level::deliveries || asked.start != wire::GroupStart::time) { return; }
-  // An earlier leader has found the position, at a level that this one has not applied yet.
-  if (asked.to != Position{}) { return; }
-  if (state.events().first_at(asked.time_ms) > state.removed_to().next()) { return; }
-  asked.start = wire::GroupStart::earliest;
-  asked.time_ms = 0;
+  if (asked.start != wire::GroupStart::time || asked.to != Position{}) { return; }
+  const Position first = std::max(state.events().first_at(asked.time_ms), state.built().last_position().next());
+  if (first <= state.last_position()) { asked.to = first; }
 }
 
 }  // namespace weir::broker

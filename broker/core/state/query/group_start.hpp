@@ -16,10 +16,8 @@ namespace weir::broker {
 [[nodiscard]] std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::GroupChange& asked,
                                                                                   const StateView& state);
 
-/// To be called before a change is proposed. Below Level::deliveries, members that have freed the memory of removed
-/// events to a different extent disagree about a start at a time before the oldest event. This asks for the earliest
-/// event instead, which is the same to the group, and which they all agree about. From Level::packs on, this puts the
-/// position for such a start into the change. If the shelf reaches that time, the caller must have done so.
+/// To be called before a change is proposed. For a start at a time, this puts the
+/// position into the change. If the shelf reaches that time, the caller must have done so.
 void settle_start(wire::GroupChange& asked, const StateView& state);
 
 }  // namespace weir::broker

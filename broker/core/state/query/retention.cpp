@@ -167,7 +167,7 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   std::uint64_t inner_events = 0;
   while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax &&
          inner_events < kInnerEventsMax) {
-    if (next_of_all_ && state_.level() >= wire::Level::exact_floors) { owed_[*next_of_all_] = Offset{kNumberLimit}; }
+    if (next_of_all_) { owed_[*next_of_all_] = Offset{kNumberLimit}; }
     const auto topic = next();
     if (!topic) { break; }
     --topics_max;
@@ -185,10 +185,6 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
 }
 
 std::uint64_t RetentionWatch::add_floor(TopicId topic, Offset floor, wire::RetainEntry& due) {
-  if (state_.level() < wire::Level::packs) {
-    due.floors.push_back({.topic = std::string(state_.topics()[topic].name), .first_offset = floor});
-    return 0;
-  }
   const auto kept = state_.events().part_at(topic, floor);
   if (!kept || kept->part.first_offset == floor) {
     due.floors.push_back(floor_between_entries(state_, topic, floor));
@@ -248,10 +244,7 @@ Offset RetentionWatch::look(TopicId topic, Position old) {
 
 /// Requires a topic that begins in the log. A limit of bytes removes whole entries.
 Offset RetentionWatch::floor_for_size(TopicId topic, const RetentionLimits& own) const {
-  Offset floor = state_.topics()[topic].first_offset;
-  if (const Offset kept = first_kept(topic, own); kept > floor) {
-    floor = state_.level() >= wire::Level::exact_floors ? kept : std::max(floor, whole_entry(state_, topic, kept));
-  }
+  Offset floor = std::max(state_.topics()[topic].first_offset, first_kept(topic, own));
   if (own.bytes > 0 && logged_bytes(state_, topic) > own.bytes) {
     floor = std::max(floor, state_.events().first_offset_within(topic, own.bytes));
   }
@@ -292,8 +285,8 @@ void RetentionWatch::look_at_packed(TopicId topic, const RetentionLimits& own) {
                       .hole_bytes = packed.bytes / (next - packed.first_offset),
                       .cleared_to = cleared_to(topic),
                       .created_after = packed.created_after,
-                      .is_exact = state_.level() >= wire::Level::exact_floors};
-  if (limits.is_exact && packed.has_holes && packed.settings.compact != true) {
+                      .is_exact = true};
+  if (packed.has_holes && packed.settings.compact != true) {
     limits.packed_to = state_.built().last_position();
     const std::uint64_t logged = state_.events().bytes_from(topic, first_after(state_, topic, limits.packed_to));
     limits.packed_bytes = packed.bytes - std::min(packed.bytes, logged);

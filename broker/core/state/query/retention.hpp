@@ -35,7 +35,7 @@ struct PackedLimits {
   std::uint64_t hole_bytes = 0;       ///< what each event that compaction has removed counts: the topic's average
   Position cleared_to{kNumberLimit};  ///< later events go only for their age (RetentionWatch::cleared)
   Position created_after = {};        ///< Topic::created_after
-  bool is_exact = false;              ///< false: the events of the same entry as `first_kept` stay
+  bool is_exact = false;              ///< false: the events of the same entry as `first_kept` stay, as envelopes must
   /// What the topic counts up to the position `packed_to`, with its holes. Empty if they count as `hole_bytes`.
   std::optional<std::uint64_t> packed_bytes = {};
   Position packed_to = {};

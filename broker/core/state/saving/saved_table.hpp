@@ -45,10 +45,7 @@ class SavedTable {
     const auto row = rows_.find(key);
     if (row == rows_.end()) { return; }
     totals_.take_out(saved(key, row->second).content());
-    saving_.before_change(key, [&](ImageWriter& image) {
-      image = ImageWriter::of_version(saved_version_);
-      row->second.save(image, key);
-    });
+    saving_.before_change(key, [&](ImageWriter& image) { row->second.save(image, key); });
     saving_.removed(key);
     rows_.erase(row);
   }
@@ -59,10 +56,7 @@ class SavedTable {
     for (const auto& [key, row] : rows_) { row.save(image, key); }
   }
   /// Saves in steps. The result is that of save() at this moment, whatever changes before the last step.
-  void begin_saving(std::uint16_t version = kStateVersion) {
-    saved_version_ = version;
-    saving_.begin(rows_.size());
-  }
+  void begin_saving() { saving_.begin(rows_.size()); }
   /// True = nothing is left to write.
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image) {
     return saving_.go_on(rows_, looks, image, [](ImageWriter& to, const typename Rows::value_type& row) {
@@ -101,7 +95,6 @@ class SavedTable {
   Rows rows_;
   RowTotals totals_;
   TableSaving<Key> saving_;
-  std::uint16_t saved_version_ = kStateVersion;
 };
 
 }  // namespace weir::broker

@@ -33,6 +33,9 @@ std::expected<ImageReader, std::string> ImageReader::open(std::string_view image
   if (reader.version_ == 0 || reader.version_ > newest || reader.u16() != 0) {
     return std::unexpected("version " + std::to_string(reader.version_) + " is not known here; run a newer weir");
   }
+  if ((magic == kStateMagic || magic == kDeltaMagic) && reader.version_ < kVersionOfFirstLevel) {
+    return std::unexpected("no release has written version " + std::to_string(reader.version_));
+  }
   return reader;
 }
 

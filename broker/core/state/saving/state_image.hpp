@@ -6,10 +6,9 @@
 //
 //     0 checksum u64    8 "WSTM" or "WSTD"    12 version u16    14 zero u16
 //
-// WSTM holds the small tables, whole. It has version 5, version 6 from feature level 2 on, version 7 once there is a
-// token, and version 8 while a group has dead letters or events that were given back or handed out alone, an id is
-// claimed with a lease, or a topic has settings for senders. Levels 5 to 8 have versions 9 to 12.
-// Older versions can be read: 1 has no settings, 1 and 2 have no groups, 1 to 3 have no ids that outlive their events.
+// WSTM holds the small tables, whole. Only version 12 is written. Releases have written version 5 at feature level 1,
+// version 6 from level 2 on, 7 with a token, 8 with what came with level 4, and versions 9 to 11 at levels 5 to 7. Each
+// is told here by what it adds, and old_formats/ reads what has changed since.
 //
 //     16 applied index u64      24 log time u64, ms         32 last position u64
 //     40 first index u64: nothing before it is retained   48 claims before u64 (wire::RetainEntry)
@@ -128,7 +127,7 @@ namespace weir::broker {
 
 inline constexpr std::string_view kStateMagic = "WSTM";
 inline constexpr std::string_view kDeltaMagic = "WSTD";
-/// While a cluster is at its first level, members that know no other may read what is saved.
+/// The oldest that a release has written, also of deltas.
 inline constexpr std::uint16_t kVersionOfFirstLevel = 5;
 inline constexpr std::uint16_t kVersionWithLevels = 6;
 inline constexpr std::uint16_t kVersionWithTokens = 7;
@@ -137,7 +136,7 @@ inline constexpr std::uint16_t kVersionWithPacks = 9;
 inline constexpr std::uint16_t kVersionOfLevel6 = 10;
 inline constexpr std::uint16_t kVersionOfLevel7 = 11;
 inline constexpr std::uint16_t kVersionOfLevel8 = 12;
-inline constexpr std::uint16_t kStateVersion = kVersionOfLevel8;  ///< the newest that can be read
+inline constexpr std::uint16_t kStateVersion = kVersionOfLevel8;
 inline constexpr std::uint16_t kDeltaVersion = 5;
 
 /// The size of what both kinds begin with.
@@ -181,13 +180,6 @@ class ImageWriter {
   explicit ImageWriter(std::string before = {}) : begin_(before.size()), image_(std::move(before)) {
     image_.resize(begin_ + kImageHeadBytes);
   }
-  /// For rows whose form depends on the version that is being saved.
-  [[nodiscard]] static ImageWriter of_version(std::uint16_t version, std::string before = {}) {
-    ImageWriter image(std::move(before));
-    image.version_ = version;
-    return image;
-  }
-  [[nodiscard]] std::uint16_t version() const { return version_; }
 
   void reserve(std::size_t bytes) { image_.reserve(begin_ + kImageHeadBytes + bytes); }
   template <class T>
@@ -212,7 +204,6 @@ class ImageWriter {
   std::size_t begin_;
   std::string image_;
   std::unique_ptr<Xxh3> checksum_;
-  std::uint16_t version_ = kStateVersion;
   std::size_t summed_ = 0;  ///< where in `image_` it has got to
 };
 

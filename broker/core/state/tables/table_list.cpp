@@ -20,7 +20,7 @@ struct RestoreTarget {
 
 /// How a table, or a part of one, is saved, restored and compared.
 struct Section {
-  std::uint16_t since = 1;  ///< the first version of the saved state that has it
+  std::uint16_t since = kVersionOfFirstLevel;  ///< the first version of the saved state that has it
   void (*save)(const Tables&, const BuiltHistory&, ImageWriter&) = nullptr;
   /// Null if it is small enough to be saved at once.
   SavedPart (*begin_saving)(Tables&, const BuiltHistory&) = nullptr;
@@ -61,11 +61,7 @@ template <auto kTable>
   return {.since = since,
           .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { (tables.*kTable).save(image); },
           .begin_saving = [](Tables& tables, const BuiltHistory&) -> SavedPart {
-            if constexpr (requires { (tables.*kTable).begin_saving(kStateVersion); }) {
-              (tables.*kTable).begin_saving(version_for(tables));
-            } else {
-              (tables.*kTable).begin_saving();
-            }
+            (tables.*kTable).begin_saving();
             return {.bytes = (tables.*kTable).saved_bytes(),
                     .go_on = [](Tables& now, std::size_t& looks, ImageWriter& to) {
                       return (now.*kTable).go_on_saving(looks, to);
@@ -91,11 +87,10 @@ template <auto kTable>
 // --- sections whose released format or digest is not the ordinary one
 
 constexpr Section kTopicsSection{
-    .save = [](const Tables& tables, const BuiltHistory&,
-               ImageWriter& image) { tables.topics.save(image, version_for(tables)); },
+    .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.topics.save(image); },
     .begin_saving = [](Tables& tables, const BuiltHistory&) -> SavedPart {
       ImageWriter count;
-      tables.topics.begin_saving(count, version_for(tables));
+      tables.topics.begin_saving(count);
       return {.bytes = tables.topics.saved_bytes_max(),
               .go_on = [head = std::string(count.content())](Tables& now, std::size_t& looks, ImageWriter& to) mutable {
                 to.text(std::exchange(head, {}));
@@ -113,7 +108,6 @@ constexpr Section kTopicsSection{
 
 /// Only the count and digest of the ids that outlive their events. The ids themselves are in the deltas.
 constexpr Section kForeverIdsSection{
-    .since = 4,
     .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.ids.save(image); },
     .restore =
         [](ImageReader& image, const RestoreTarget& to) {
@@ -189,8 +183,7 @@ constexpr Section kBuiltSection{
 /// The topics' earlier rules, and the defaults of patterns.
 constexpr Section kRulesSection{
     .since = kVersionWithPacks,
-    .save = [](const Tables& tables, const BuiltHistory&,
-               ImageWriter& image) { tables.topics.save_rules(image, version_for(tables)); },
+    .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.topics.save_rules(image); },
     .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.topics.restore_rules(image); }};
 
 constexpr Section kUploadBoundSection{.since = kVersionOfLevel6,
@@ -243,41 +236,23 @@ constexpr auto kSectionsByTag = [] {
 
 }  // namespace
 
-std::uint16_t version_for(const Tables& tables) {
-  if (tables.levels.level() >= wire::Level::guarded_rows) { return kVersionOfLevel8; }
-  if (tables.levels.level() >= wire::Level::revocations) { return kVersionOfLevel7; }
-  if (tables.levels.level() >= wire::Level::saved_state_10) { return kVersionOfLevel6; }
-  if (tables.levels.level() >= wire::Level::packs) { return kVersionWithPacks; }
-  if (tables.groups.has_deliveries() || !tables.leased_ids.empty() || !tables.senders.empty()) {
-    return kVersionWithDeliveries;
-  }
-  if (!tables.tokens.empty()) { return kVersionWithTokens; }
-  return tables.levels.level() > wire::Level::first ? kVersionWithLevels : kVersionOfFirstLevel;
-}
-
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image) {
-  const std::uint16_t version = version_for(tables);
   for (const Section& section : kSections) {
-    if (section.since > version) { continue; }
-    if (version >= kVersionOfLevel7) { image.number(place_of(section)); }
+    image.number(place_of(section));
     section.save(tables, built, image);
   }
 }
 
 TablesSaving::TablesSaving(Tables& tables, const BuiltHistory& built) {
-  const std::uint16_t version = version_for(tables);
   for (const Section& section : kSections) {
-    if (section.since > version) { continue; }
-    if (version >= kVersionOfLevel7) {
-      parts_.push_back({.go_on = [place = place_of(section)](Tables&, std::size_t&, ImageWriter& image) {
-        image.number(place);
-        return true;
-      }});
-    }
+    parts_.push_back({.go_on = [place = place_of(section)](Tables&, std::size_t&, ImageWriter& image) {
+      image.number(place);
+      return true;
+    }});
     if (section.begin_saving != nullptr) {
       parts_.push_back(section.begin_saving(tables, built));
     } else {
-      ImageWriter whole = ImageWriter::of_version(version);
+      ImageWriter whole;
       section.save(tables, built, whole);
       RowSaving rows;
       rows.add(whole);

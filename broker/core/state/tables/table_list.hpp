@@ -13,9 +13,6 @@
 
 namespace weir::broker {
 
-/// The version of the saved state: the oldest that can hold these tables, so that older members can read it.
-[[nodiscard]] std::uint16_t version_for(const Tables& tables);
-
 /// Saves at once.
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image);
 

@@ -8,7 +8,7 @@
 // A new table comes last, as table<&Tables::member>(first version that has it, tag). The tag marks it in the digest,
 // and must be one that neither another table nor an outcome has (digest.cpp).
 WEIR_TABLE(Topics, topics, kTopicsSection, kTopicsLifecycle)
-WEIR_TABLE(Groups, groups, table<&Tables::groups>(3, 6), kGroupsLifecycle)
+WEIR_TABLE(Groups, groups, table<&Tables::groups>(kVersionOfFirstLevel, 6), kGroupsLifecycle)
 WEIR_TABLE(KnownIds, ids, kForeverIdsSection, kIdsLifecycle)
 WEIR_TABLE(LevelRaises, levels, kLevelsSection, kUnaffected)
 WEIR_TABLE(Tokens, tokens, table<&Tables::tokens>(kVersionWithTokens, 9), kUnaffected)

@@ -14,7 +14,7 @@ constexpr std::uint64_t kPassPauseUsPerPack = 100;
 }  // namespace
 
 void Eviction::tick() {
-  if (node_.state.level() < wire::Level::packs || jobs_ > 0 || node_.clock.steady_us() < pass_at_us_) { return; }
+  if (node_.life.only_replays() || jobs_ > 0 || node_.clock.steady_us() < pass_at_us_) { return; }
   const bool has_bucket = node_.disk.bucket() != nullptr;
   if (!has_bucket && totals_.evicted == 0 && node_.state.packs().stored().empty()) { return; }
   jobs_ = 1;

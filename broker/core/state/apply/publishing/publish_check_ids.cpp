@@ -54,8 +54,7 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
     return std::unexpected(wire::Refused{.kind = wire::RefusalKind::id_claimed,
                                          .event = number,
                                          .offset = {},
-                                         .detail = claimed_text(claimed, state_.time_ms()),
-                                         .may_end = !claimed.owner.empty() || claimed.expires_ms != 0});
+                                         .detail = claimed_text(claimed, state_.time_ms())});
   }
   wire::EventResult stored = original(match);
   stored.storing = wire::Storing::duplicate;

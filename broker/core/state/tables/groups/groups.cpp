@@ -101,7 +101,6 @@ wire::Outcome Groups::put(const wire::GroupChange& asked, std::optional<Start> s
     if (auto refusal = check_count(asked.group, level)) { return *std::move(refusal); }
     if (auto refusal = check_put(asked, Group{})) { return *std::move(refusal); }
     saving_.before_adding(asked.group);
-    saving_deliveries_.before_adding(asked.group);
     place = groups_.emplace(asked.group, Group{}).first;
     add(place->first, place->second);
     wire::GroupChanged created = amend(place, asked, start);
@@ -142,7 +141,6 @@ wire::Outcome Groups::remove(std::string_view name) {
   take_out(place->first, place->second);
   wire::GroupChanged removed = group_changed(wire::GroupWhat::removed, place->second);
   saving_.removed(place->first);
-  saving_deliveries_.removed(place->first);
   at_limit_.erase(place->first);
   by_dead_letters_.erase(std::pair(place->second.dead_letters.topic, place->first));
   groups_.erase(place);
@@ -217,8 +215,8 @@ bool Groups::erase_reasons(std::string_view name, Position lost_to, std::size_t&
 }
 
 void Groups::raise(wire::Level level) {
-  if (level < wire::Level::dispatch) { return; }
-  form_ = Form::rows;
+  const Form form = level >= wire::Level::dispatch ? Form::rows : Form::whole;
+  if (std::exchange(form_, form) == form) { return; }
   totals_ = {};
   for (const auto& [name, group] : groups_) { add(name, group); }
 }

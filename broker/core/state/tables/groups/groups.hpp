@@ -63,7 +63,7 @@ class Groups {
   /// Handles put and create. Without `start`, a group stays where it is.
   wire::Outcome put(const wire::GroupChange& asked, std::optional<Start> start, wire::Level level);
   wire::Outcome remove(std::string_view name);
-  /// Call this when the feature level has risen.
+  /// Call this when the feature level has risen, or was restored.
   void raise(wire::Level level);
 
   /// Replaces the reasons that may quote an event up to `lost_to`, from the range with the number `next` on. Each takes
@@ -99,8 +99,7 @@ class Groups {
   /// Requires an empty object. Data that is cut short is noticed by the image; false = the data makes no sense.
   [[nodiscard]] bool restore(ImageReader& image);
 
-  // --- a second table: what came with Level::deliveries, once there is any. From Level::dispatch on, all ranges.
-  [[nodiscard]] bool has_deliveries() const { return totals_.with_deliveries != 0; }
+  // --- a second table: the ranges
   void save_deliveries(ImageWriter& image) const;
   /// The same in steps, as above. Comes after begin_saving().
   void begin_saving_deliveries();
@@ -119,11 +118,10 @@ class Groups {
   struct Totals {
     std::uint64_t digest = 0;
     std::size_t bytes = 0;  ///< in the saved state
-    std::size_t with_deliveries = 0;
     std::size_t ranges = 0;
     std::size_t commits = 0;  ///< from Level::dispatch on
   };
-  /// How groups are saved and compared.
+  /// How groups are compared, or were saved in the image that is being read.
   enum class Form : std::uint8_t {
     whole = 1,  ///< below Level::dispatch: each with all its ranges (whole_groups.hpp)
     rows = 2,
@@ -163,9 +161,7 @@ class Groups {
   Totals totals_;
   std::set<std::string, std::less<>> at_limit_;
   std::set<std::pair<std::string, std::string>> by_dead_letters_;  ///< topics and their groups
-  Form saving_form_ = Form::whole;                                 ///< as it was when the saving began
   TableSaving<std::string> saving_;
-  TableSaving<std::string> saving_deliveries_;
   std::optional<RangeSaving> saving_ranges_;
 };
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/core/state/tables/groups/groups.hpp"
-#include "broker/core/state/tables/groups/whole_groups.hpp"
+#include "broker/core/state/tables/old_formats/whole_groups.hpp"
 
 namespace weir::broker {
 namespace {

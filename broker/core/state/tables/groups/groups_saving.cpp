@@ -3,7 +3,7 @@
 #include <array>
 
 #include "broker/core/state/tables/groups/groups.hpp"
-#include "broker/core/state/tables/groups/whole_groups.hpp"
+#include "broker/core/state/tables/old_formats/whole_groups.hpp"
 #include "values/checksum.hpp"
 
 namespace weir::broker {
@@ -106,21 +106,20 @@ void Groups::save_group(ImageWriter& image, const std::string& name, const Group
 void Groups::save(ImageWriter& image) const {
   image.number(last_lease_);
   image.number(static_cast<std::uint32_t>(groups_.size()));
-  for (const auto& [name, group] : groups_) { save_group(image, name, group, form_); }
+  for (const auto& [name, group] : groups_) { save_group(image, name, group, Form::rows); }
 }
 
 void Groups::begin_saving() {
   std::string last_lease;
   little_endian::append(last_lease, last_lease_);
-  saving_form_ = form_;
   saving_.begin(groups_.size(), last_lease);
 }
 
 bool Groups::go_on_saving(std::size_t& looks, ImageWriter& image) {
-  return saving_.go_on(groups_, looks, image, [this](ImageWriter& to, const auto& row) {
+  return saving_.go_on(groups_, looks, image, [](ImageWriter& to, const auto& row) {
     const Group& group = row.second;
-    save_group(to, row.first, group, saving_form_);
-    return 1 + (saving_form_ == Form::whole ? group.ranges.size() : 0) + (group.commits.all().size() / kCommitsPerLook);
+    save_group(to, row.first, group, Form::rows);
+    return 1 + (group.commits.all().size() / kCommitsPerLook);
   });
 }
 
@@ -164,30 +163,18 @@ bool Groups::RangeSaving::go_on(std::size_t& looks, ImageWriter& image) {
 }
 
 void Groups::save_deliveries(ImageWriter& image) const {
-  if (form_ == Form::rows) {
-    std::size_t looks = SIZE_MAX;
-    static_cast<void>(range_saving().go_on(looks, image));
-    return;
-  }
-  image.number(static_cast<std::uint32_t>(totals_.with_deliveries));
-  for (const auto& [name, group] : groups_) { save_deliveries_of(image, name, group); }
+  std::size_t looks = SIZE_MAX;
+  static_cast<void>(range_saving().go_on(looks, image));
 }
 
 void Groups::begin_saving_deliveries() {
-  if (form_ == Form::rows) {
-    saving_ranges_ = range_saving();
-  } else {
-    saving_deliveries_.begin(totals_.with_deliveries);
-  }
+  saving_ranges_ = range_saving();
 }
 
 bool Groups::go_on_saving_deliveries(std::size_t& looks, ImageWriter& image) {
   if (saving_ranges_ && !saving_ranges_->go_on(looks, image)) { return false; }
   saving_ranges_.reset();
-  return saving_deliveries_.go_on(groups_, looks, image, [](ImageWriter& to, const auto& row) {
-    save_deliveries_of(to, row.first, row.second);
-    return 1 + row.second.ranges.size();
-  });
+  return true;
 }
 
 bool Groups::restore_deliveries(ImageReader& image) {
@@ -227,12 +214,10 @@ bool Groups::restore_loss_dates(ImageReader& image) {
 // --- totals
 
 void Groups::take_out(const std::string& name, const Group& group) {
-  saving_.before_change(name, [&](ImageWriter& image) { save_group(image, name, group, saving_form_); });
-  saving_deliveries_.before_change(name, [&](ImageWriter& image) { save_deliveries_of(image, name, group); });
+  saving_.before_change(name, [&](ImageWriter& image) { save_group(image, name, group, Form::rows); });
   const Totals share = totals_of(name, group);
   totals_.digest ^= share.digest;
   totals_.bytes -= share.bytes;
-  totals_.with_deliveries -= share.with_deliveries;
   totals_.ranges -= share.ranges;
   totals_.commits -= share.commits;
 }
@@ -241,7 +226,6 @@ void Groups::add(const std::string& name, const Group& group) {
   const Totals share = totals_of(name, group);
   totals_.digest ^= share.digest;
   totals_.bytes += share.bytes;
-  totals_.with_deliveries += share.with_deliveries;
   totals_.ranges += share.ranges;
   totals_.commits += share.commits;
   if (group.ranges.dying().empty()) {
@@ -273,10 +257,7 @@ Groups::Totals Groups::totals_of(const std::string& name, const Group& group) co
   ImageWriter deliveries;
   save_deliveries_of(deliveries, name, group);
   const std::array<std::string_view, 2> parts{bytes, deliveries.content()};
-  return {.digest = xxh3(parts),
-          .bytes = group_bytes + deliveries.content().size(),
-          .with_deliveries = deliveries.content().empty() ? 0U : 1U,
-          .ranges = group.ranges.size()};
+  return {.digest = xxh3(parts), .bytes = group_bytes + deliveries.content().size(), .ranges = group.ranges.size()};
 }
 
 }  // namespace weir::broker

@@ -28,8 +28,6 @@ constexpr char kForeverIdInPartition = 6;
 constexpr std::size_t kOrdinalBytes = 4;
 constexpr std::size_t kPartBytesMin = 20;
 constexpr std::size_t kIdBytes = 8 + 8;
-/// Since this version ids that follow each other share a record.
-constexpr std::uint16_t kIdsInRuns = 5;
 
 }  // namespace
 
@@ -177,7 +175,7 @@ namespace {
     const TopicId topic{image.u32()};
     const std::uint32_t count = image.u32();
     const std::uint32_t bytes = image.u32();
-    const std::uint32_t last = image.version() < 2 ? row.stored_count - 1 : image.u32();
+    const std::uint32_t last = image.u32();
     row.topics.push_back(
         {.topic = topic, .first_offset = Offset{image.u64()}, .count = count, .bytes = bytes, .last = last});
   }
@@ -186,10 +184,8 @@ namespace {
 
 /// Replaces `ids` with those of a record of kind event or claim.
 void read_ids(ImageReader& image, raft::Index log_index, std::vector<DedupIndex::Id>& ids) {
-  const bool is_run = image.version() >= kIdsInRuns;
-  std::uint32_t ordinal = is_run ? image.u32() : 0;
-  std::string_view hashes = image.text((is_run ? image.count(kIdBytes) : 1) * kIdBytes);
-  if (!is_run) { ordinal = image.u32(); }
+  std::uint32_t ordinal = image.u32();
+  std::string_view hashes = image.text(image.count(kIdBytes) * kIdBytes);
   ids.resize(hashes.size() / kIdBytes);
   for (DedupIndex::Id& id : ids) {
     id.hash.high = little_endian::take<std::uint64_t>(hashes);

@@ -3,14 +3,14 @@
 // DeltaWriter runs on the core strand; reading runs on any thread.
 //
 // A delta is a WSTD image (state_image.hpp) behind its size (u64), since several may stand in a row. Its version is 5.
-// Older versions can be read: 1 has no `last`, 1 to 3 have no kind 5. Records are in log order, each behind its kind:
+// Records are in log order, each behind its kind:
 //
 //     u8 1  a row: log index u64, first position u64, time u64, stored u32,
 //           count of skipped u32, then so many u32; count of topics u32, then so many {topic u32, count u32,
 //           bytes of bodies u32, last u32 (TopicPart), first offset u64}
 //     u8 2  the ids that follow are of the entry with this log index: u64
 //     u8 3  ids of events, or keys of batches, that follow each other there: ordinal of the first u32, count u32,
-//           then so many {high u64, low u64}; in versions 1 to 4 a single one: high u64, low u64, ordinal u32
+//           then so many {high u64, low u64}
 //     u8 4  ids of claims: the same
 //     u8 5  an id that outlives its event: topic u32, log index u64 of the entry that stored it, offset u64, position
 //           u64 (0 = a claim), time u64, content digest high u64, low u64, size of the source u16, of the id u16,

@@ -84,7 +84,6 @@ void KeyTimers::Timer::compared(ImageWriter& image, const Key& key) const {
 }
 
 void KeyTimers::Timer::save(ImageWriter& image, const Key& key) const {
-  if (image.version() < kVersionOfLevel7) { return compared(image, key); }
   RowWriter writer;
   const auto text = writer.text(key.second);
   writer.finish(schema::CreateKeyTimer(writer.builder(), static_cast<std::uint32_t>(key.first.value), text,

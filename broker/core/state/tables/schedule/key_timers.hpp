@@ -70,7 +70,7 @@ class KeyTimers {
   // --- as in SavedTable
   [[nodiscard]] std::uint64_t digest() const { return table_.digest(); }
   void save(ImageWriter& image) const { table_.save(image); }
-  void begin_saving(std::uint16_t version = kStateVersion) { table_.begin_saving(version); }
+  void begin_saving() { table_.begin_saving(); }
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image) { return table_.go_on_saving(looks, image); }
   [[nodiscard]] std::size_t saved_bytes() const { return table_.saved_bytes(); }
   [[nodiscard]] bool restore(ImageReader& image);

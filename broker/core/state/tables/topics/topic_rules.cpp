@@ -1,6 +1,6 @@
 #include "broker/core/state/tables/topics/topic_rules.hpp"
 #include "broker/core/state/saving/schema_row.hpp"
-#include "broker/core/state/tables/topics/topic_record.hpp"
+#include "broker/core/state/tables/old_formats/old_topics.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -49,9 +49,8 @@ void RuleHistory::forget(TopicId topic, std::string_view name) {
   if (records_.contains(topic)) { forgotten_.emplace(topic, name); }
 }
 
-void RuleHistory::save(const Record& record, ImageWriter& image, std::uint16_t version) {
+void RuleHistory::save(const Record& record, ImageWriter& image) {
   const TopicRule& rule = record.rule;
-  if (version < kVersionOfLevel7) { return save_rule_v10(record.entry, rule, image, version); }
   RowWriter writer;
   const schema::Setting dedup = setting_for_row(rule.dedup);
   writer.finish(
@@ -79,13 +78,13 @@ RuleHistory::Record RuleHistory::restore_record(ImageReader& image) {
                    .delays_from_ms = row->delays_from_ms()}};
 }
 
-void RuleHistory::save(ImageWriter& image, std::uint16_t version) const {
+void RuleHistory::save(ImageWriter& image) const {
   image.number(static_cast<std::uint32_t>(records_.size()));
   for (const auto& [topic, records] : records_) {
     image.number(static_cast<std::uint32_t>(topic.value));
     image.number(static_cast<std::uint32_t>(records.size()));
-    for (const Record& record : records) { save(record, image, version); }
-    if (version >= kVersionOfLevel6) { image.sized_text(forgotten_.contains(topic) ? forgotten_.at(topic) : ""); }
+    for (const Record& record : records) { save(record, image); }
+    image.sized_text(forgotten_.contains(topic) ? forgotten_.at(topic) : "");
   }
 }
 

@@ -62,7 +62,7 @@ class RuleHistory {
   /// The names of the forgotten topics that have earlier rules.
   [[nodiscard]] const std::map<TopicId, std::string>& forgotten() const { return forgotten_; }
 
-  void save(ImageWriter& image, std::uint16_t version) const;
+  void save(ImageWriter& image) const;
   void restore(ImageReader& image);
 
  private:
@@ -72,7 +72,7 @@ class RuleHistory {
     TopicRule rule;
   };
 
-  static void save(const Record& record, ImageWriter& image, std::uint16_t version);
+  static void save(const Record& record, ImageWriter& image);
   [[nodiscard]] static Record restore_record(ImageReader& image);
 
   std::map<TopicId, std::vector<Record>> records_;  ///< ascending

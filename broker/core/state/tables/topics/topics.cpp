@@ -220,7 +220,7 @@ void Topics::set_partitions(TopicId topic, std::uint16_t partitions) {
   list_end(topic, changed);
 }
 
-/// No rule changes, and a state that is being saved meanwhile has a version without this setting.
+/// No rule changes, and no state is being saved at that level.
 bool Topics::go_on_keeping_copied_ids(std::size_t& looks) {
   for (; without_copied_ids_ > 0 && looks > 0; --looks) {
     const TopicId id{--without_copied_ids_};

@@ -223,10 +223,10 @@ class Topics {
   }
 
   // --- checkpoints (topics_saving.cpp)
-  void save(ImageWriter& image, std::uint16_t version) const;
+  void save(ImageWriter& image) const;
   /// Saves in steps, as there may be 500,000 topics. The result is that of save() at this moment, whatever changes
   /// before the last step.
-  void begin_saving(ImageWriter& image, std::uint16_t version);
+  void begin_saving(ImageWriter& image);
   /// Writes the next topics. True = nothing is left to write.
   [[nodiscard]] bool go_on_saving(std::size_t& looks, ImageWriter& image);
   /// Never less than save() writes.
@@ -238,7 +238,7 @@ class Topics {
   /// Requires that the rows are whole (EventIndex::is_whole).
   void finish_restore();
   /// The defaults, and the rules as of earlier entries. They are saved behind the packs.
-  void save_rules(ImageWriter& image, std::uint16_t version) const;
+  void save_rules(ImageWriter& image) const;
   [[nodiscard]] bool restore_rules(ImageReader& image);
 
  private:
@@ -264,7 +264,6 @@ class Topics {
   struct Saving {
     TopicId end;        ///< no topic had this number or a higher one when saving began
     TopicId next = {};  ///< the topics before this one have been written
-    std::uint16_t version = 0;
     /// The records of those that changed before they were written; empty = there was none.
     std::map<TopicId, std::string> kept{};
   };
@@ -284,7 +283,7 @@ class Topics {
   /// Changes flags that count in the digest.
   void set_flag(TopicId id, bool Topic::* flag);
   /// What stands before the records.
-  void save_head(ImageWriter& image, std::uint16_t version) const;
+  void save_head(ImageWriter& image) const;
   [[nodiscard]] bool restore_record(const TopicRecord& record);
   /// False: `looks` did not suffice.
   [[nodiscard]] bool go_on_keeping_copied_ids(std::size_t& looks);
@@ -302,7 +301,7 @@ class Topics {
   void before_change(TopicId topic);
   /// The same if its rule changes too.
   void before_new_rule(TopicId topic);
-  void save(TopicId topic, ImageWriter& image, std::uint16_t version) const;
+  void save(TopicId topic, ImageWriter& image) const;
 
   TopicRows rows_;
   std::uint64_t numbers_used_ = 0;  ///< how many were given out or passed over

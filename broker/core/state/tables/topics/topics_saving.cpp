@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/state/saving/schema_row.hpp"
+#include "broker/core/state/tables/old_formats/old_topics.hpp"
 #include "broker/core/state/tables/topics/topic_record.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 
@@ -16,8 +17,8 @@ constexpr std::size_t kTopicRecordMax = 400;
 
 }  // namespace
 
-void Topics::save_rules(ImageWriter& image, std::uint16_t version) const {
-  history_.save(image, version);
+void Topics::save_rules(ImageWriter& image) const {
+  history_.save(image);
   defaults_.save(image);
 }
 
@@ -26,23 +27,21 @@ bool Topics::restore_rules(ImageReader& image) {
   return defaults_.restore(image);
 }
 
-void Topics::save_head(ImageWriter& image, std::uint16_t version) const {
-  if (version >= kVersionOfLevel6) {
-    image.number(numbers_used_);
-    image.number(static_cast<std::uint8_t>(has_holes_));
-    forgotten_.save(image);
-  }
+void Topics::save_head(ImageWriter& image) const {
+  image.number(numbers_used_);
+  image.number(static_cast<std::uint8_t>(has_holes_));
+  forgotten_.save(image);
   image.number(static_cast<std::uint32_t>(size()));
 }
 
-void Topics::save(ImageWriter& image, std::uint16_t version) const {
-  save_head(image, version);
-  for (auto id = first_from({}); id; id = first_from(id->next())) { save(*id, image, version); }
+void Topics::save(ImageWriter& image) const {
+  save_head(image);
+  for (auto id = first_from({}); id; id = first_from(id->next())) { save(*id, image); }
 }
 
-void Topics::begin_saving(ImageWriter& image, std::uint16_t version) {
-  save_head(image, version);
-  saving_ = Saving{.end = TopicId{numbers_used_}, .version = version};
+void Topics::begin_saving(ImageWriter& image) {
+  save_head(image);
+  saving_ = Saving{.end = TopicId{numbers_used_}};
 }
 
 bool Topics::go_on_saving(std::size_t& looks, ImageWriter& image) {
@@ -52,7 +51,7 @@ bool Topics::go_on_saving(std::size_t& looks, ImageWriter& image) {
     const TopicId id = std::min(kept, first_from(saving.next).value_or(saving.end));
     if (id == saving.end) { break; }
     if (looks == 0) { return false; }
-    id == kept ? image.text(saving.kept.extract(id).mapped()) : save(id, image, saving.version);
+    id == kept ? image.text(saving.kept.extract(id).mapped()) : save(id, image);
     saving.next = id.next();
   }
   saving_.reset();
@@ -63,17 +62,17 @@ void Topics::before_change(TopicId topic) {
   if (defaults_.has_quotas()) { touched_.push_back(topic); }
   if (!saving_ || topic < saving_->next || topic >= saving_->end || saving_->kept.contains(topic)) { return; }
   ImageWriter record;
-  if (rows_.contains(topic)) { save(topic, record, saving_->version); }
+  if (rows_.contains(topic)) { save(topic, record); }
   saving_->kept.emplace(topic, record.content());
 }
 
-void Topics::save(TopicId id, ImageWriter& image, std::uint16_t version) const {
+void Topics::save(TopicId id, ImageWriter& image) const {
   TopicRecord record{.id = id, .next_offset = events_.next_offset(id), .topic = rows_[id]};
   Topic& topic = record.topic;
   if (topic.removed_to != Position{}) { topic.dates.removed_at = removed_at(id); }
   if (topic.tombstones_to != Position{}) { topic.dates.tombstones_at = tombstones_at(id); }
   if (topic.has_holes) { topic.dates.compacted_after = compacted_after(id); }
-  version >= kVersionOfLevel7 ? save_topic(record, image) : save_topic_v10(record, image, version);
+  save_topic(record, image);
 }
 
 std::size_t Topics::saved_bytes_max() const {

@@ -1,8 +1,8 @@
-// A topic and its earlier rules in versions 1 to 10 of the saved state. They are released, so this never changes.
+#include "broker/core/state/tables/old_formats/old_topics.hpp"
+
 #include <algorithm>
 
 #include "broker/core/state/tables/topics/settings_saving.hpp"
-#include "broker/core/state/tables/topics/topic_record.hpp"
 
 namespace weir::broker {
 namespace {
@@ -42,25 +42,12 @@ void restore_settings(Topic& topic, ImageReader& image) {
 constexpr unsigned kCompactShift = 5;
 constexpr unsigned kHasHoles = 128;
 
-void save_compaction(const Topic& topic, ImageWriter& image) {
-  image.number(static_cast<std::uint8_t>((topic.inherited % (1U << kCompactShift)) |
-                                         (unsigned{compact_number(topic.settings.compact)} << kCompactShift) |
-                                         (topic.has_holes ? kHasHoles : 0)));
-  if (topic.has_holes) { image.number(topic.tombstones_to.value); }
-}
-
 void restore_compaction(Topic& topic, ImageReader& image) {
   const unsigned bits = image.u8();
   topic.inherited = static_cast<std::uint8_t>(bits % (1U << kCompactShift));
   topic.settings.compact = compact_of((bits & ~kHasHoles) >> kCompactShift);
   topic.has_holes = (bits & kHasHoles) != 0;
   if (topic.has_holes) { topic.tombstones_to = Position{image.u64()}; }
-}
-
-void save_loss_dates(const Topic& topic, ImageWriter& image) {
-  if (topic.removed_to != Position{}) { image.number(topic.dates.removed_at.value); }
-  if (topic.tombstones_to != Position{}) { image.number(topic.dates.tombstones_at.value); }
-  if (topic.has_holes) { image.number(topic.dates.compacted_after.value); }
 }
 
 void restore_loss_dates(Topic& topic, ImageReader& image) {
@@ -70,11 +57,6 @@ void restore_loss_dates(Topic& topic, ImageReader& image) {
 }
 
 /// A byte of version 10: two bits for the setting, and whether it is inherited.
-void save_copied_ids(const Topic& topic, ImageWriter& image) {
-  image.number(static_cast<std::uint8_t>(compact_number(topic.settings.keeps_copied_ids) |
-                                         (topic.inherited & kCopiedIdsAreInherited)));
-}
-
 void restore_copied_ids(Topic& topic, ImageReader& image) {
   const unsigned bits = image.u8();
   topic.settings.keeps_copied_ids = compact_of(bits & ~kCopiedIdsAreInherited);
@@ -83,15 +65,6 @@ void restore_copied_ids(Topic& topic, ImageReader& image) {
 
 /// With Topic::end_flags and kExpireIsInherited in one byte.
 constexpr unsigned kHasExpire = 8;
-
-void save_ends(const Topic& topic, ImageWriter& image) {
-  image.number(static_cast<std::uint8_t>(topic.end_flags() | (topic.settings.expire_ms ? kHasExpire : 0) |
-                                         (topic.inherited & kExpireIsInherited)));
-  for (const std::uint64_t each : {topic.created_at.value, topic.created_after.value, topic.since_ms}) {
-    image.number(each);
-  }
-  if (topic.settings.expire_ms) { image.number(*topic.settings.expire_ms); }
-}
 
 void restore_ends(Topic& topic, ImageReader& image) {
   const unsigned bits = image.u8();
@@ -105,48 +78,6 @@ void restore_ends(Topic& topic, ImageReader& image) {
 
 }  // namespace
 
-void save_topic_v10(const TopicRecord& record, ImageWriter& image, std::uint16_t version) {
-  const Topic& topic = record.topic;
-  if (version >= kVersionOfLevel6) { image.number(static_cast<std::uint32_t>(record.id.value().value)); }
-  image.number(static_cast<std::uint16_t>(topic.name.size()));
-  image.text(topic.name);
-  image.number(topic.last_time_ms);
-  image.number(topic.first_offset.value);
-  image.number(topic.removed_to.value);
-  image.number(record.next_offset.value);
-  auto settings = topic.settings.in_order();
-  const bool is_forever = topic.dedup.forever_from != raft::Index{};
-  if (is_forever) {
-    settings.back() = {};  // kIsForever says it
-  }
-  unsigned flags = topic.removed ? kIsRemoved : 0;
-  flags |= topic.claims_before != raft::Index{} ? kHasClaimsBefore : 0;
-  flags |= is_forever ? kIsForever : 0;
-  flags |= topic.dedup.ids_from_ms != 0 ? kHasIdsFrom : 0;
-  for (std::size_t i = 0; i < settings.size(); ++i) {
-    flags |= settings[i].kind != wire::Setting::Kind::unset ? 1U << i : 0;
-  }
-  image.number(static_cast<std::uint8_t>(flags));
-  for (const auto& setting : settings) {
-    if (setting.kind == wire::Setting::Kind::unset) { continue; }
-    image.number(setting.kind == wire::Setting::Kind::retained ? kSavedAsRetained : setting.value);
-  }
-  if (topic.claims_before != raft::Index{}) { image.number(topic.claims_before.value); }
-  if (is_forever) { image.number(topic.dedup.forever_from.value); }
-  if (topic.dedup.ids_from_ms != 0) { image.number(topic.dedup.ids_from_ms); }
-  if (version >= kVersionWithPacks) {
-    image.number(topic.last_position.value);
-    image.number(topic.bytes);
-    image.number(topic.partitions);
-    save_compaction(topic, image);
-  }
-  if (version >= kVersionOfLevel6) {
-    save_loss_dates(topic, image);
-    save_copied_ids(topic, image);
-    save_ends(topic, image);
-  }
-}
-
 TopicRecord restore_topic_v10(ImageReader& image) {
   const auto id = image.version() >= kVersionOfLevel6 ? std::optional(TopicId{image.u32()}) : std::nullopt;
   Topic topic;
@@ -155,7 +86,7 @@ TopicRecord restore_topic_v10(ImageReader& image) {
   topic.first_offset = Offset{image.u64()};
   topic.removed_to = Position{image.u64()};
   const Offset next_offset{image.u64()};
-  if (image.version() >= 2) { restore_settings(topic, image); }
+  restore_settings(topic, image);
   if (image.version() >= kVersionWithPacks) {
     topic.last_position = Position{image.u64()};
     topic.bytes = image.u64();
@@ -168,18 +99,6 @@ TopicRecord restore_topic_v10(ImageReader& image) {
     restore_ends(topic, image);
   }
   return {.id = id, .next_offset = next_offset, .topic = topic};
-}
-
-void save_rule_v10(std::uint64_t entry, const TopicRule& rule, ImageWriter& image, std::uint16_t version) {
-  for (const std::uint64_t each :
-       {entry, rule.first_offset.value, rule.claims_before.value, rule.ids_from_ms, rule.dedup.value}) {
-    image.number(each);
-  }
-  image.number(static_cast<std::uint8_t>(rule.dedup.kind));
-  if (version < kVersionOfLevel6) { return; }
-  image.number(rule.created_at.value);
-  image.number(rule.created_after.value);
-  image.number(static_cast<std::uint8_t>(rule.pinned));
 }
 
 TopicRule restore_rule_v10(ImageReader& image) {

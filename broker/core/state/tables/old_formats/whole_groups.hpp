@@ -1,4 +1,4 @@
-// Groups as versions 3 to 8 of the saved state have them (state_image.hpp): each with all its ranges, finished ones
+// Groups as versions 5 to 8 of the saved state have them (state_image.hpp): each with all its ranges, finished ones
 // included. Below Level::dispatch, members compare these bytes with those of the releases, so they must never change.
 // Values only: no thread rule.
 #pragma once

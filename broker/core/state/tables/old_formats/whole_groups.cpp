@@ -1,4 +1,4 @@
-#include "broker/core/state/tables/groups/whole_groups.hpp"
+#include "broker/core/state/tables/old_formats/whole_groups.hpp"
 
 #include <algorithm>
 #include <utility>
