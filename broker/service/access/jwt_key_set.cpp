@@ -52,7 +52,8 @@ void add_pem_key(JwtKeys& keys, const std::string& block, const std::string& id)
   long size = 0;
   if (PEM_read_bio(in.get(), &label, &headers, &der, &size) != 1) {
     ERR_clear_error();
-    keys.push_back(JwtKey::unusable(id, "is not valid PEM, which has real line breaks and no indentation"));
+    keys.push_back(
+        JwtKey::unusable(id, "is not valid PEM, which has real line breaks (LF or CR LF) and no indentation"));
     return;
   }
   if (!std::string_view(label).ends_with("PARAMETERS")) {
@@ -180,7 +181,8 @@ std::expected<JwtKeys, std::string> keys_in_file(std::string_view text) {
   JwtKeys keys;
   add_pem_keys(keys, text, {});
   if (!keys.empty()) { return keys; }
-  return std::unexpected(R"(it is neither PEM nor a JWK Set: it lacks -----BEGIN PUBLIC KEY----- or {"keys":[…]})");
+  return std::unexpected(
+      "it is neither PEM nor a JWK Set: it lacks -----BEGIN PUBLIC KEY-----, and does not begin with {");
 }
 
 }  // namespace
@@ -209,6 +211,7 @@ std::expected<JwtKeys, std::string> JwtKey::published_keys(std::string_view text
     return std::unexpected("it is not a JWK Set, but the OpenID configuration of " + configuration->issuer +
                            ", whose keys are at " + configuration->keys_url);
   }
+  if (error) { return std::unexpected("it is not a JWK Set, nor valid JSON: " + error.message()); }
   return std::unexpected(R"(it is not a JWK Set, {"keys":[…]})");
 }
 

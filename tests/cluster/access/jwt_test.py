@@ -208,6 +208,7 @@ class Keys(unittest.TestCase):
             ("--jwt-keys-file", public_pem(KEYS["RS256"]) + private, [], "private key"),
             ("--jwt-keys-file", public_pem(KEYS["EdDSA"]) * 33, [], "more than 32"),
             ("--jwt-keys-file", b"", [], "neither PEM nor"),
+            ("--jwt-keys-file", b'{"keys":[],}', [], "nor valid JSON: syntax error"),
             ("--jwt-keys-file", b"".join(public.splitlines()[1:-1]), [], "lacks -----BEGIN PUBLIC KEY-----"),
             ("--jwt-keys-file", public.replace(b"\n", b"\\n"), [], "real line breaks"),
             ("--jwt-keys-file", public.replace(b"PUBLIC KEY", b"RSA PUBLIC KEY"), [], "damaged"),
