@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <tuple>
+
 #include "broker/core/features/admin/admin.hpp"
 #include "tests/sim/script.hpp"
 
@@ -28,9 +30,8 @@ void hand_over(Script& script, SimNode& to) {
   ASSERT_TRUE(script.run_until([&] {
     SimNode& leader = script.leader();
     if (leader.place() == to.place()) { return true; }
-    leader.later(0, [&leader, &to] {
-      static_cast<void>(leader.node().feature<broker::Admin>().transfer_leadership(to.name()));
-    });
+    leader.later(
+        0, [&leader, &to] { std::ignore = leader.node().feature<broker::Admin>().transfer_leadership(to.name()); });
     script.run_for(500 * kMillisecond);
     return false;
   }));

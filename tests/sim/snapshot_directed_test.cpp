@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <tuple>
+
 #include "broker/core/features/admin/admin.hpp"
 #include "tests/sim/script.hpp"
 
@@ -178,8 +180,7 @@ TEST_F(Snapshots, Fault062IdsAreKnownWhereTheyCameByASnapshot) {
   // It leads, so that it decides by what it got.
   for (int i = 0; i < 50 && script_.leader().place() != away.place(); ++i) {
     SimNode& leader = script_.leader();
-    leader.later(0,
-                 [&] { static_cast<void>(leader.node().feature<broker::Admin>().transfer_leadership(away.name())); });
+    leader.later(0, [&] { std::ignore = leader.node().feature<broker::Admin>().transfer_leadership(away.name()); });
     script_.run_for(kSecond);
   }
   ASSERT_EQ(script_.leader().place(), away.place());
