@@ -1,12 +1,13 @@
 """A small private file system for a test. It is mounted in a mount namespace and disappears with it. Only processes
 started through `prefix` see it; others reach it through `view`."""
 
+import errno
 import os
 import subprocess
 from pathlib import Path
 
 import skips
-from cluster import die_with_parent
+from cluster import die_with_parent, wait_until
 
 MIB = 1 << 20
 
@@ -58,6 +59,21 @@ class SmallDisk:
 
     def fill(self, size):
         (self.view / "filler").write_bytes(bytes(size))
+
+    def fill_all_but(self, size):
+        """A broker may take space between the measuring and the filling. Then this measures again."""
+
+        def fits():
+            try:
+                self.fill(self.free_bytes() - size)
+                return True
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
+                self.free()
+                return False
+
+        wait_until(fits, 30, "the filler fits")
 
     def free(self):
         (self.view / "filler").unlink()

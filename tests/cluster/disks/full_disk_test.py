@@ -110,7 +110,7 @@ class FullDisk(unittest.TestCase):
         leader = self.cluster.wait_for_leader()
         others = self.cluster.others(leader)
         disk = self.disks[leader.name]
-        disk.fill(disk.free_bytes() - 3 * SEGMENT_BYTES)
+        disk.fill_all_but(3 * SEGMENT_BYTES)
         wait_until(
             lambda: self.publish(others[0]) in (200, 201) and self.cluster.agreed_leader() in others,
             60,
@@ -129,7 +129,7 @@ class FullDisk(unittest.TestCase):
         self.cluster.wait_for_level()
         self.cluster.make_leader(leader)
         for disk in self.disks.values():
-            disk.fill(disk.free_bytes() - 4 * SEGMENT_BYTES)
+            disk.fill_all_but(4 * SEGMENT_BYTES)
 
         seeds = itertools.count()
 
@@ -147,7 +147,7 @@ class FullDisk(unittest.TestCase):
         full = self.cluster.follower()
         others = self.cluster.others(full)
         disk = self.disks[full.name]
-        disk.fill(disk.free_bytes() - 3 * SEGMENT_BYTES)
+        disk.fill_all_but(3 * SEGMENT_BYTES)
         # More than it has room for, including the active and the next file, and less than the others have.
         while self.stored * EVENT_BYTES < 7 * SEGMENT_BYTES:
             self.assertEqual(self.publish(self.cluster.wait_for_leader(others)), 201, self.refusal)

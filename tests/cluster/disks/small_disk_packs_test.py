@@ -59,7 +59,7 @@ class SmallDiskPacks(SmallDiskCase):
         obstacle = obstruct_packing(self.disk.view / broker.name)
         self.assertEqual(self.publish(broker, "a", 40).status, 201)
         wait_until(lambda: broker.client.publish("a", "x").status == 503, 30, "packing is behind", every_s=0.05)
-        self.disk.fill(self.disk.free_bytes() - MIB)
+        self.disk.fill_all_but(MIB)
         obstacle.rmdir()
         wait_until(lambda: broker.client.publish("a", "x").status in (201, 507), 30, "no backpressure", every_s=0.05)
 

@@ -79,7 +79,7 @@ class FullDisk(ApiCase):
         self.broker.data, self.broker.prefix = disk.at / "n1", disk.prefix
         self.enterContext(self.cluster)
         kept, aborted = (open_transaction(self.cluster, name, self.topic, [name] * 2) for name in ("kept", "aborted"))
-        disk.fill(disk.free_bytes() - 2 * MIB)
+        disk.fill_all_but(2 * MIB)
         wait_until(lambda: self.broker.client.request("POST", "/v1/events/other", "1").status == 507, 30, "it is full")
 
         aborted.abort_transaction(BOUND_S)
