@@ -49,7 +49,7 @@ class Api(unittest.TestCase):
             re.sub(r"\\\{(\w+)\\\}", lambda name: ".+" if name[1] in ("topic", "pattern") else "[^/]+", re.escape(path))
             for _, path in rows
         ]
-        for path in re.findall(r"/v1/[^\s`'?)]*", PAGE):
+        for path in re.findall(r"/v1/[^\s`'\"?)]*", PAGE):
             self.assertTrue(any(re.fullmatch(pattern, path) for pattern in known), f"{path} is no route")
 
     def test_the_examples_work_as_written(self):
