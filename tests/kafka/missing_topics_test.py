@@ -6,7 +6,8 @@ import unittest
 
 import wire
 from cluster import wait_until
-from transaction_case import TransactionCase
+from secrets_in_output import new_token
+from transaction_case import Producer, TransactionCase
 from wire import all_of
 
 INVALID_TOPIC = 17
@@ -42,6 +43,15 @@ class MissingTopics(TransactionCase):
         producer = self.producer()
         producer.topic = f"{self.name}.more"
         self.assertEqual(producer.add(), wire.POLICY_VIOLATION)
+
+    def test_a_token_becomes_no_topic_group_or_transactional_id(self):
+        token = new_token("ops")
+        self.assertEqual(self.metadata(token), [INVALID_TOPIC])
+        self.assertNotEqual(all_of("error", self.client.ask("CreateTopics", topics=[{"name": token}])), [0])
+        self.assertNotEqual(self.client.commit(token, self.topic, 0), 0)
+        self.assertNotEqual(Producer(self.connect(), token, self.topic).init(), 0)
+        for path in (f"/v1/topics/{token}", f"/v1/groups/{token}", f"/v1/transaction?id={token}"):
+            self.assertEqual(self.leader.client.get(path).status, 404)
 
     def test_a_look_creates_none_of_kafkas_internal_topics(self):
         self.assertEqual(self.metadata("__consumer_offsets", "__transaction_state"), [wire.UNKNOWN_TOPIC] * 2)

@@ -1,6 +1,7 @@
 #include "broker/core/writing/commands.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -9,6 +10,7 @@
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "values/partition_name.hpp"
+#include "values/secret.hpp"
 #include "wire/entry_limits.hpp"
 #include "wire/publish_columns.hpp"
 
@@ -28,6 +30,8 @@ struct Command;
 struct Usually {
   static Level level(const auto& /*request*/) { return wire::kLevelServed; }
   static std::optional<wire::Refused> validate(const auto& /*request*/) { return std::nullopt; }
+  /// Whether it would store a token as a name. What an earlier release has stored so can still be removed.
+  static bool names_credential(const auto& /*request*/) { return false; }
   static std::string_view topic_created(const auto& /*request*/, const Topics& /*topics*/) { return {}; }
   static std::optional<std::string_view> missing_topic(const auto& /*request*/, const Topics& /*topics*/) { return {}; }
   static raft::Term only_term(const auto& /*request*/) { return {}; }
@@ -88,6 +92,9 @@ struct Command<wire::PublishView> : Usually {
     }
     return std::nullopt;
   }
+  static bool names_credential(const Request& events) {
+    return !events.has_takes() && !all_destinations(events, std::not_fn(values::is_credential));
+  }
   static DiskUse disk_use(const Request& /*events*/, const Topics& /*topics*/) { return DiskUse::events; }
   /// Whoever may store copies may also create their topics.
   static std::optional<std::string_view> missing_topic(const Request& events, const Topics& topics) {
@@ -136,6 +143,9 @@ struct Command<wire::IdClaim>
   static std::size_t size(const Request& claim) {
     return kFixedBytes + claim.topic.size() + claim.source.size() + claim.id.size() + claim.owner.size();
   }
+  static bool names_credential(const Request& claim) {
+    return claim.action == wire::ClaimAction::claim && values::is_credential(claim.topic);
+  }
   static DiskUse disk_use(const Request& claim, const Topics& /*topics*/) {
     return claim.action == wire::ClaimAction::claim ? DiskUse::id : DiskUse::change;
   }
@@ -173,6 +183,10 @@ struct Command<wire::TopicChange>
     return bytes;
   }
   static Level level(const Request& change) { return std::max(change.level(), wire::kLevelServed); }
+  static bool names_credential(const Request& change) {
+    const bool creates = change.action == wire::TopicAction::put || change.action == wire::TopicAction::create;
+    return creates && values::is_credential(change.topic);
+  }
   static DiskUse disk_use(const Request& change, const Topics& topics) {
     if (change.action == wire::TopicAction::remove && topics.find_live(change.topic)) { return DiskUse::removal; }
     return change.action == wire::TopicAction::create ? DiskUse::change : DiskUse::urgent;
@@ -196,6 +210,11 @@ struct Command<wire::GroupChange>
     if (change.dead_letters) { bytes += change.dead_letters->topic.size(); }
     for (const auto& pattern : change.patterns) { bytes += kFixedBytes + pattern.size(); }
     return bytes;
+  }
+  static bool names_credential(const Request& change) {
+    if (change.action != wire::GroupAction::put && change.action != wire::GroupAction::create) { return false; }
+    return values::is_credential(change.group) || std::ranges::any_of(change.patterns, values::is_credential) ||
+           (change.dead_letters && values::is_credential(change.dead_letters->topic));
   }
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {
     return change.action == wire::GroupAction::remove ? DiskUse::urgent : DiskUse::change;
@@ -241,6 +260,14 @@ struct Command<wire::KafkaChange>
     const char* const rule = change.broken_rule();
     return rule == nullptr ? std::nullopt : std::optional(wire::refusal(wire::RefusalKind::malformed, rule));
   }
+  static bool names_credential(const Request& change) {
+    const Action action = change.action;
+    if (action == Action::init_transactions) { return values::is_credential(change.transactor.id); }
+    const bool has_members = action == Action::rebalance && !change.generation.members.empty();
+    const bool creates =
+        has_members || action == Action::commit || action == Action::stage_offsets || action == Action::open_topic;
+    return creates && values::is_credential(change.name);
+  }
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {
     const Action action = change.action;
     const bool may_free = action == Action::truncate || action == Action::remove_group || action == Action::configure ||
@@ -281,6 +308,9 @@ Level level_of(const WriteRequest& request) {
   return std::visit([]<class T>(const T& own) { return Command<T>::level(own); }, request);
 }
 std::optional<wire::Refused> validate(const WriteRequest& request) {
+  if (std::visit([]<class T>(const T& own) { return Command<T>::names_credential(own); }, request)) {
+    return wire::refusal(wire::RefusalKind::malformed, std::string(values::kCredentialAsName));
+  }
   return std::visit([]<class T>(const T& own) { return Command<T>::validate(own); }, request);
 }
 DiskUse disk_use(const WriteRequest& request, const Topics& topics) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A secret that is given in place of a name, or of its file's name, is printed nowhere (FAULTS 113)."""
 
+import json
 import os
 import re
 import socket
@@ -14,6 +15,7 @@ from cluster import TIME_FACTOR, Cluster, binary, free_ports, wait_until
 from manual import DOCS
 from secrets_in_output import MARK, new_secret, new_token
 from users import broker_for_users, signed_in, weir
+from websocket_client import WebSocket
 
 HIDDEN = "<hidden: may be a secret>"
 KEY = f"-----BEGIN PRIVATE KEY-----\n{new_secret()}/{new_secret()}\n-----END PRIVATE KEY-----"
@@ -135,6 +137,25 @@ class SecretAsName(unittest.TestCase):
             self.assertEqual(ask("DELETE", f"/v1/topics/{secret}").status, 404)
         self.assertEqual(ask("GET", "/v1/revocations").json()["revocations"], [])
         self.assertEqual(ask("PUT", "/v1/revocations?subject=eyal.cohen@example.com", '{"for":"1h"}').status, 201)
+        self.assert_not_logged()
+
+    def test_it_is_not_stored_from_a_body_or_a_message_either(self):
+        client = self.broker.client
+        websocket = self.enterContext(WebSocket(client.port, headers={"Authorization": f"Bearer {client.token}"}))
+        for secret in self.secrets:
+            for method, path, body in (
+                ("POST", "/v1/batch", {"publish": [{"topic": "t", "data": 1}, {"topic": secret, "data": 1}]}),
+                ("POST", "/v1/batch", {"publish": [{"topic": secret, "data": 1, "delay": "1h"}]}),
+                ("POST", "/v1/batch?atomic=false", {"publish": [{"topic": secret, "data": 1}]}),
+                ("PUT", "/v1/groups/g", {"pattern": secret}),
+                ("PUT", "/v1/groups/g", {"pattern": "t", "max_deliveries": 1, "dead_letter": secret}),
+            ):
+                self.assertEqual(client.request(method, path, json.dumps(body)).status, 400, (path, list(body)))
+            for message in ({"op": "pub", "topic": secret, "data": 1}, {"op": "claim", "group": "g", "topic": secret}):
+                websocket.send_json({"rid": 1, **message})
+                self.assertEqual(websocket.next_json()["problem"]["status"], 400, message["op"])
+        self.assertEqual(client.get("/v1/topics").json()["topics"], [])
+        self.assertEqual(client.get("/v1/groups").json()["groups"], [])
         self.assert_not_logged()
 
 
