@@ -55,8 +55,8 @@ void FilterIndex::add(std::uint64_t scope, const EventFilter& filter, Owner& own
   const std::vector<Term> terms = rarest_terms(scope, filter);
   listing.rows.reserve(terms.size());
   for (const Term term : terms) {
-    Rows& rows = rows_[term];
-    listing.rows.emplace_back(term, rows.insert(rows.end(), &listing));
+    const auto rows = rows_.try_emplace(term).first;
+    listing.rows.emplace_back(rows, rows->second.insert(rows->second.end(), &listing));
   }
 }
 
@@ -90,8 +90,7 @@ void FilterIndex::remove(const Owner& owner) {
   const auto node = listings_.extract(&owner);
   WEIR_CHECK(!node.empty());
   const Listing& listing = node.mapped();
-  for (const auto& [term, row] : listing.rows) {
-    const auto rows = rows_.find(term);
+  for (const auto& [rows, row] : listing.rows) {
     rows->second.erase(row);
     if (rows->second.empty()) { rows_.erase(rows); }
   }

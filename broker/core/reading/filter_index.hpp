@@ -47,13 +47,14 @@ class FilterIndex {
   using Term = std::uint64_t;
   struct Listing;
   using Rows = std::list<Listing*>;
+  using RowsByTerm = std::map<Term, Rows>;
   struct Listing {
     Owner* owner = nullptr;
     std::uint64_t scope = 0;
     const EventFilter* filter = nullptr;
-    Result* result = nullptr;      ///< null if the filter has no headers
-    std::uint64_t visited_in = 0;  ///< the last search that did
-    std::vector<std::pair<Term, Rows::iterator>> rows = {};
+    Result* result = nullptr;                                                ///< null if the filter has no headers
+    std::uint64_t visited_in = 0;                                            ///< the last search that did
+    std::vector<std::pair<RowsByTerm::iterator, Rows::iterator>> rows = {};  ///< so removing searches nothing
   };
 
   /// Of all ways to list the filter, the one that shares the fewest rows. Filters that differ in only one header, or
@@ -62,7 +63,7 @@ class FilterIndex {
   void visit(Term term, std::uint64_t scope, const ReadEvent& event, std::vector<Owner*>& found);
   [[nodiscard]] bool matches_headers(const Listing& listing, const ReadEvent& event);
 
-  std::map<Term, Rows> rows_;
+  RowsByTerm rows_;
   std::map<const Owner*, Listing> listings_;
   std::map<EventFilter::Headers, Result> results_;
   std::vector<std::uint64_t> headers_;  ///< the hashes of those of the event at `headers_of_`, each once
