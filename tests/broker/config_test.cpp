@@ -24,7 +24,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 using Texts = std::map<std::string, std::string, std::less<>>;
 
-std::expected<LoadedConfig, values::InputError> load(Texts flags, Texts environment = {}) {
+std::expected<LoadedConfig, values::InputError> load(Texts flags, const Texts& environment = {}) {
   return load_config({.flags = std::move(flags), .environment = [environment](const std::string& name) {
                         const auto found = environment.find(name);
                         return found == environment.end() ? std::nullopt : std::optional(found->second);
