@@ -184,8 +184,8 @@ Done look_at_pack(const DiskPackPtr& pack, Slices slices, const LinePrinter& pri
   print(pack_file_name(pack->record()) + "  entries " +
         span_of(trailer.name.first_index.value, trailer.name.last_index.value) + "  events " +
         std::to_string(trailer.section(packs::SectionKind::events).row_count) + "  ids " +
-        std::to_string(trailer.section(packs::SectionKind::ids).row_count) + "  digest " +
-        hex(trailer.content_digest()) + "  " + std::to_string(pack->size()) + " bytes  whole" +
+        std::to_string(trailer.id_count()) + "  digest " + hex(trailer.content_digest()) + "  " +
+        std::to_string(pack->size()) + " bytes  whole" +
         (reader->eviction() ? "  evicted to " + reader->eviction()->key : ""));
   if (slices == Slices::hidden) { return {}; }
   const auto directory = reader->directory();

@@ -19,6 +19,9 @@ enum class Reason : std::uint8_t {
   ttl_table_full = 8,
   other_incarnation = 9,  ///< CONFIG names another data directory for the calling member
   system_failure = 10,    ///< the input may be correct, but the disk or the kernel has failed to provide it
+  stale_member = 11,
+  passes_events = 12,
+  more_topics = 13,  ///< a group differs only in that it reads more than was named
 };
 
 }  // namespace weir::values

@@ -48,6 +48,8 @@ class ObjectStore {
   virtual void close() {}
   /// What will make calls fail unless somebody mends it; empty if nothing is known. It does not block.
   [[nodiscard]] virtual std::string warning() const { return {}; }
+  /// Whether a response has shown that deleted objects stay as old versions. It does not block.
+  [[nodiscard]] virtual bool keeps_versions() const { return false; }
 };
 
 }  // namespace weir::storage

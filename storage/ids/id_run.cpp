@@ -7,13 +7,12 @@
 #include <array>
 #include <atomic>
 #include <list>
-#include <new>
 #include <numeric>
 #include <optional>
-#include <ranges>
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/direct_buffer.hpp"
 #include "storage/file.hpp"
 #include "storage/ids/id_filter.hpp"
 #include "storage/ids/id_run_merge.hpp"
@@ -43,19 +42,7 @@ constexpr std::size_t kVerifiedBlocks = 256;
 /// A number of the filter's lines.
 constexpr std::size_t kTailPieceBytes = std::size_t{256} << 10U;
 
-template <class T>
-struct DirectAllocator {
-  using value_type = T;
-  static constexpr std::align_val_t kAlignment{kDirectAlignment};
-
-  [[nodiscard]] T* allocate(std::size_t count) {
-    return static_cast<T*>(::operator new(count * sizeof(T), kAlignment));
-  }
-  void deallocate(T* memory, std::size_t /*count*/) { ::operator delete(memory, kAlignment); }
-  bool operator==(const DirectAllocator&) const = default;
-};
-
-using Piece = std::vector<char, DirectAllocator<char>>;
+using Piece = DirectBuffer;
 
 /// An empty buffer whose memory is aligned for writes past the page cache.
 Piece new_piece(std::size_t blocks) {
@@ -157,13 +144,7 @@ class FileRun final : public IdRun {
   }
   [[nodiscard]] bool may_contain(IdKey key) const override { return filter_.may_contain(key); }
   void add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const override {
-    // Each look-up asks for one line ahead. That takes half the time of asking for many lines at once.
-    constexpr std::size_t kAhead = 16;
-    for (const IdKey key : keys | std::views::take(kAhead)) { filter_.prefetch(key); }
-    for (std::uint32_t i = 0; i < keys.size(); ++i) {
-      if (i + kAhead < keys.size()) { filter_.prefetch(keys[i + kAhead]); }
-      if (filter_.may_contain(keys[i])) { numbers.push_back(i); }
-    }
+    filter_.add_candidates(keys, numbers);
   }
   [[nodiscard]] bool is_damaged() const override { return is_damaged_.load(std::memory_order_relaxed); }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "storage/row_format.hpp"
+#include "values/compression/zstd_frames.hpp"
 
 namespace weir::storage::packs {
 namespace {
@@ -18,18 +19,14 @@ namespace {
 constexpr std::size_t kOwnTablesBytesMin = 512;
 /// Light compression lets neighbours that are both smaller share their tables, as building those takes longest.
 constexpr std::size_t kSmallColumnBytes = 4096;
-/// It also looks for longer matches, in a table that fits the processor's first cache. 0 leaves both to the level.
-constexpr int kLightMatchBytesMin = 7;
-constexpr int kLightHashBits = 11;
-/// And it skips this many bytes after a miss. Skipping more saves little more time, and makes JSON a tenth larger.
-constexpr int kLightSkippedBytes = 2;
+/// Where matches are rare, light compression skips so far after a miss that only the bytes' frequencies count.
+constexpr int kSkippedBytesWithoutMatches = 100'000;
 
-/// zstd would stop compressing literals when it skips, which doubles the size of random ids. The parameter against that
-/// (ZSTD_c_literalCompressionMode) is not in its stable API, so a library that refuses it does not skip.
-int light_skipped_bytes(ZSTD_CCtx* context) {
-  constexpr int kAlways = 1;
-  return ZSTD_isError(ZSTD_CCtx_setParameter(context, ZSTD_c_experimentalParam5, kAlways)) == 0 ? kLightSkippedBytes
-                                                                                                : 0;
+/// Returns zstd's error code, or else no error.
+std::size_t use_light_level(ZSTD_CCtx* context, Matches matches) {
+  const std::size_t code = values::use_light_zstd(context);
+  if (ZSTD_isError(code) != 0 || matches == Matches::sought) { return code; }
+  return ZSTD_CCtx_setParameter(context, ZSTD_c_targetLength, kSkippedBytesWithoutMatches);
 }
 
 /// Whether the tables should change behind this column. What precedes `begin` is compressed already.
@@ -65,13 +62,6 @@ std::expected<void, Error> compress_part(ZSTD_CCtx* context, std::string_view by
   return {};
 }
 
-/// A context takes longer to create than a small block to decompress, so each thread keeps one. It has about 160 KB.
-std::size_t decompress_into(char* out, std::size_t size, std::string_view stored) {
-  thread_local const std::unique_ptr<ZSTD_DCtx, decltype(&ZSTD_freeDCtx)> context(ZSTD_createDCtx(), &ZSTD_freeDCtx);
-  return context == nullptr ? ZSTD_decompress(out, size, stored.data(), stored.size())
-                            : ZSTD_decompressDCtx(context.get(), out, size, stored.data(), stored.size());
-}
-
 }  // namespace
 
 void BlockCompressor::Closer::operator()(ZSTD_CCtx* context) const noexcept {
@@ -80,16 +70,13 @@ void BlockCompressor::Closer::operator()(ZSTD_CCtx* context) const noexcept {
 
 BlockCompressor::BlockCompressor(int level) : context_(ZSTD_createCCtx()), level_(level) {}
 
-std::expected<std::string, Error> BlockCompressor::compress(const RawBlock& block) {
+std::expected<std::string, Error> BlockCompressor::compress(const RawBlock& block, Matches matches) {
   ZSTD_CCtx* const context = context_.get();
   if (context == nullptr) { return compression_failed("no memory"); }
   const bool is_light = level_ < ZSTD_CLEVEL_DEFAULT;
   for (const std::size_t code :
-       {ZSTD_CCtx_reset(context, ZSTD_reset_session_only),
+       {ZSTD_CCtx_reset(context, ZSTD_reset_session_only), is_light ? use_light_level(context, matches) : 0,
         ZSTD_CCtx_setParameter(context, ZSTD_c_compressionLevel, level_),
-        ZSTD_CCtx_setParameter(context, ZSTD_c_minMatch, is_light ? kLightMatchBytesMin : 0),
-        ZSTD_CCtx_setParameter(context, ZSTD_c_hashLog, is_light ? kLightHashBits : 0),
-        ZSTD_CCtx_setParameter(context, ZSTD_c_targetLength, is_light ? light_skipped_bytes(context) : 0),
         ZSTD_CCtx_setPledgedSrcSize(context, block.bytes.size())}) {
     if (ZSTD_isError(code) != 0) { return compression_failed(ZSTD_getErrorName(code)); }
   }
@@ -116,16 +103,42 @@ std::expected<void, Error> verify_block(const BlockHandle& handle, std::string_v
   return {};
 }
 
-std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, std::string_view stored) {
-  if (auto verified = verify_block(handle, stored); !verified) { return std::unexpected(std::move(verified.error())); }
-  const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(handle.raw_size);
-  const std::size_t size = decompress_into(raw.get(), handle.raw_size, stored);
+BlockParts parts_of(const BlockHandle& handle, std::string_view stored) {
+  // The codes of errors are larger than any size.
+  const std::size_t own_size = ZSTD_findFrameCompressedSize(stored.data(), stored.size());
+  const std::uint64_t own_raw_size = ZSTD_getFrameContentSize(stored.data(), stored.size());
+  if (own_size >= stored.size() || own_raw_size > handle.raw_size) {
+    return {.own_raw_size = handle.raw_size, .copied_frames = {}};
+  }
+  return {.own_raw_size = own_raw_size, .copied_frames = stored.substr(own_size)};
+}
+
+std::expected<void, Error> decompress_block_to(char* out, const BlockHandle& handle, std::string_view stored,
+                                               CopiedFrames copied) {
+  if (auto verified = verify_block(handle, stored); !verified) { return verified; }
+  std::uint64_t raw_size = handle.raw_size;
+  if (copied == CopiedFrames::trust) {
+    const BlockParts parts = parts_of(handle, stored);
+    raw_size = parts.own_raw_size;
+    stored.remove_suffix(parts.copied_frames.size());
+  }
+  const std::size_t size = values::decompress_zstd(stored, {out, raw_size});
   if (ZSTD_getErrorCode(size) == ZSTD_error_memory_allocation) {
     return std::unexpected(Error{Errc::io, "cannot decompress a block: no memory"});
   }
   // An error code is no valid size.
-  if (size != handle.raw_size) { return wrong_block(handle, " cannot be decompressed"); }
-  return raft::Bytes(raw, {raw.get(), handle.raw_size});
+  if (size != raw_size) { return wrong_block(handle, " cannot be decompressed"); }
+  return {};
+}
+
+std::expected<raft::Bytes, Error> decompress_block(const BlockHandle& handle, std::string_view stored) {
+  // A larger block fails before anything is written.
+  const std::size_t size = std::min(handle.raw_size, kBlockBytesMax);
+  const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(size);
+  if (auto done = decompress_block_to(raw.get(), handle, stored, CopiedFrames::decompress); !done) {
+    return std::unexpected(std::move(done.error()));
+  }
+  return raft::Bytes(raw, {raw.get(), size});
 }
 
 }  // namespace weir::storage::packs

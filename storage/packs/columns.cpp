@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/check.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage::packs {
@@ -21,6 +22,47 @@ constexpr std::size_t kRowNumbersBytesMax = kRequiredColumns * values::kVarintBy
 
 std::size_t ColumnWriter::size_with(std::size_t text_bytes) const {
   return kBlockHeaderBytesMax + size_ + kRowNumbersBytesMax + text_bytes;
+}
+
+void ColumnWriter::repeating_texts(Column column, const Texts& texts, std::size_t rows) {
+  if (texts.ends.empty()) {
+    text(column, texts.bytes);
+    same_number(column, 0, rows - 1);
+    return;
+  }
+  for (std::size_t row = 0; row < rows; ++row) { text(column, texts.at(row)); }
+}
+
+void ColumnWriter::distinct_texts(Column column, const Texts& texts, std::size_t rows) {
+  if (texts.ends.empty()) { return repeating_texts(column, texts, rows); }
+  Values& sizes = columns_[std::to_underlying(column)];
+  char* const begin = sizes.room_for(rows * values::kVarintBytesMax);
+  char* end = begin;
+  std::uint32_t reached = texts.begin;
+  std::uint64_t size = 0;
+  for (const std::uint32_t text_end : texts.ends) {
+    size = text_end - std::exchange(reached, text_end);
+    end = values::write_varint(end, size + 1);
+  }
+  sizes.is_used = true;
+  grown(sizes, static_cast<std::size_t>(end - begin));
+  append_texts(column, texts.bytes, size);
+}
+
+void ColumnWriter::equal_sized_texts(Column column, std::string_view bytes, std::size_t rows) {
+  const std::size_t size = bytes.size() / rows;
+  WEIR_CHECK(size * rows == bytes.size() && size + 1 < 0x80, bytes.size(), rows);
+  same_number(column, static_cast<std::uint8_t>(size + 1), rows);
+  append_texts(column, bytes, size);
+}
+
+void ColumnWriter::append_texts(Column column, std::string_view bytes, std::size_t last_size) {
+  Values& blob = columns_[std::to_underlying(column) + 1U];
+  blob.previous = last_size;
+  if (bytes.empty()) { return; }
+  std::memcpy(blob.room_for(bytes.size()), bytes.data(), bytes.size());
+  blob.is_used = true;
+  grown(blob, bytes.size());
 }
 
 RawBlock ColumnWriter::finish() {
@@ -112,6 +154,12 @@ void ColumnReader::skip_texts(Column column, std::uint64_t rows) {
     texts.previous_text = texts.rest.substr(bytes - size, size);
     texts.rest.remove_prefix(bytes);
   });
+}
+
+std::uint64_t ColumnReader::skip_numbers(Column column, std::uint64_t rows) {
+  std::uint64_t count = 0;
+  each_run(column, rows, [&count](std::uint64_t value, std::uint64_t times) { count += value == 0 ? 0 : times; });
+  return count;
 }
 
 bool ColumnReader::is_exhausted() const {

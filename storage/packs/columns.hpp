@@ -10,6 +10,7 @@
 #include <cstring>
 #include <expected>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,6 +41,22 @@ struct RawBlock {
   std::vector<std::size_t> column_ends;  ///< where in `bytes` one kind of data ends; a hint for compression
 };
 
+/// The texts that neighbouring rows have in one column.
+struct Texts {
+  std::string_view bytes{};               ///< back to back; without `ends`, the one text that all rows have
+  std::span<const std::uint32_t> ends{};  ///< of each text
+  std::uint32_t begin = 0;                ///< of the first one, counted like `ends`
+
+  [[nodiscard]] std::string_view at(std::size_t row) const {
+    if (ends.empty()) { return bytes; }
+    const std::uint32_t from = row == 0 ? begin : ends[row - 1];
+    return bytes.substr(from - begin, ends[row] - from);
+  }
+  [[nodiscard]] std::size_t total(std::size_t rows) const {
+    return ends.empty() ? bytes.size() * rows : ends.back() - begin;
+  }
+};
+
 /// Each row must set the same columns, each of them once. It keeps its buffers from block to block. What runs for each
 /// value is inline: an event and its id have 33 of them.
 class ColumnWriter {
@@ -66,6 +83,34 @@ class ColumnWriter {
     grown(texts, value.size());
   }
   void end_row() { ++row_count_; }
+
+  // --- each sets a column in so many rows; at least one
+  /// Requires a value below 128. It also takes no row.
+  void same_number(Column column, std::uint8_t value, std::size_t rows) {
+    if (rows == 0) { return; }
+    Values& values = columns_[std::to_underlying(column)];
+    values.is_used |= value != 0;
+    std::memset(values.room_for(rows), value, rows);
+    grown(values, rows);
+  }
+  void same_delta(Column column, std::uint64_t value, std::size_t rows) {
+    delta(column, value);
+    same_number(column, 0, rows - 1);
+  }
+  /// For first, first + 1, ...
+  void rising_deltas(Column column, std::uint64_t first, std::size_t rows) {
+    delta(column, first);
+    same_number(column, static_cast<std::uint8_t>(zigzag(1)), rows - 1);
+    columns_[std::to_underlying(column)].previous += rows - 1;
+  }
+  /// For texts that often repeat.
+  void repeating_texts(Column column, const Texts& texts, std::size_t rows);
+  /// For texts that rarely do: their bytes are copied at once. If `texts` has ends but no bytes, only the sizes are
+  /// written, and the caller provides the next column.
+  void distinct_texts(Column column, const Texts& texts, std::size_t rows);
+  /// The same for texts of one size, which is below 127.
+  void equal_sized_texts(Column column, std::string_view bytes, std::size_t rows);
+  void end_rows(std::size_t rows) { row_count_ += rows; }
 
   [[nodiscard]] std::size_t row_count() const { return row_count_; }
   /// The most that the block can take with one more row, whose texts have `text_bytes` together.
@@ -95,6 +140,7 @@ class ColumnWriter {
     values.size += bytes;
     size_ += bytes;
   }
+  void append_texts(Column column, std::string_view bytes, std::size_t last_size);
 
   std::array<Values, kColumns> columns_;
   std::size_t row_count_ = 0;
@@ -111,6 +157,7 @@ class ColumnReader {
                                                                Column optional_end);
 
   [[nodiscard]] std::uint64_t row_count() const { return row_count_; }
+  [[nodiscard]] bool has(Column column) const { return columns_[std::to_underlying(column)].is_present; }
   [[nodiscard, gnu::always_inline]] std::uint64_t number(Column column) {
     Values& values = columns_[std::to_underlying(column)];
     if (!values.is_present) { return 0; }
@@ -136,6 +183,8 @@ class ColumnReader {
   // --- each passes the values of so many rows; equal ones in a row, eight at a time
   void skip_deltas(Column column, std::uint64_t rows);
   void skip_texts(Column column, std::uint64_t rows);
+  /// Returns how many of them are not 0.
+  [[nodiscard]] std::uint64_t skip_numbers(Column column, std::uint64_t rows);
 
   /// Whether every value that was read was there.
   [[nodiscard]] bool is_intact() const { return !has_overrun_; }

@@ -1,6 +1,7 @@
 #include "storage/packs/pack_check.hpp"
 
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -33,14 +34,16 @@ struct Totals {
 /// Follows the directory through the events. Its slices must cover all rows of all blocks, in order.
 class EventWalk {
  public:
-  explicit EventWalk(const PackReader& pack) : pack_(pack) {}
+  EventWalk(const PackReader& pack, CopiedFrames copied) : pack_(pack), copied_(copied) {}
 
   [[nodiscard]] Checked add(const Slice& slice) {
-    if (next_row_ == block_.rows.size()) {
-      if (auto read = read_next(slice.block); !read) { return read; }
+    if (next_row_ == rows_.size()) {
+      if (auto read = read_next(slice); !read) { return read; }
     }
-    if (slice.block != handle_ || slice.first_row != next_row_) { return damaged("the directory skips events"); }
-    const auto events = events_in(block_.rows, slice);
+    if (slice.block != handle_ || slice.id_block != id_handle_ || slice.first_row != next_row_) {
+      return damaged("the directory skips events");
+    }
+    const auto events = events_in(rows_, slice);
     if (!events) { return std::unexpected(events.error()); }
     if (topic_ == slice.topic && !previous_.precedes(events->front())) {
       return damaged("the blocks of a topic are out of order");
@@ -61,32 +64,125 @@ class EventWalk {
 
   [[nodiscard]] Checked finish() const {
     const Section& section = pack_.trailer().section(SectionKind::events);
-    if (next_row_ != block_.rows.size() || handle_.end() != section.end) {
+    if (next_row_ != rows_.size() || handle_.end() != section.end) {
       return damaged("the directory ends before the events");
     }
     return totals_.compare(section);
   }
 
  private:
-  [[nodiscard]] Checked read_next(const BlockHandle& handle) {
-    if (handle.place != handle_.end()) { return damaged("the directory skips a block"); }
-    auto block = pack_.event_block(handle);
-    if (!block) { return std::unexpected(std::move(block.error())); }
-    block_ = *std::move(block);
-    handle_ = handle;
+  [[nodiscard]] Checked read_next(const Slice& slice) {
+    if (slice.block.place != handle_.end()) { return damaged("the directory skips a block"); }
+    const auto stored = pack_.stored_event_block(slice.block);
+    if (!stored) { return std::unexpected(stored.error()); }
+    const auto raw = pack_.decompress_events(slice, *stored, copied_);
+    if (!raw) { return std::unexpected(raw.error()); }
+    const BlockParts parts = parts_of(slice.block, *stored);
+    rows_ = {};
+    block_ = EventRows(*raw, slice.id_block.raw_size);
+    const auto rows = block_.read_all();
+    if (!rows) { return std::unexpected(rows.error()); }
+    rows_ = *rows;
+    handle_ = slice.block;
+    id_handle_ = slice.id_block;
     next_row_ = 0;
-    totals_.add(block_);
+    totals_.row_count += rows_.size();
+    totals_.digest = xxh3(raw->view().substr(0, parts.own_raw_size), totals_.digest);
+    if (!parts.copied_frames.empty()) { totals_.digest = xxh3(parts.copied_frames, totals_.digest); }
     return {};
   }
 
   const PackReader& pack_;
+  CopiedFrames copied_;
   BlockHandle handle_;
-  Rows<Event> block_;
+  BlockHandle id_handle_;
+  EventRows block_{raft::Bytes()};
+  std::span<const Event> rows_;  ///< of that block
   std::size_t next_row_ = 0;
   std::optional<std::string> topic_;  ///< of `previous_`, whose own text may be gone
   Slice previous_;
   Totals totals_;
 };
+
+/// Follows the directory of ids through one section, as EventWalk does.
+class IdWalk {
+ public:
+  IdWalk(const PackReader& pack, SectionKind kind) : pack_(pack), kind_(kind) {}
+
+  [[nodiscard]] Checked add(const IdSlice& slice) {
+    if (next_row_ == block_.rows.size()) {
+      if (slice.block.place != handle_.end()) { return damaged("the directory of ids skips a block"); }
+      auto block = pack_.id_block(slice);
+      if (!block) { return std::unexpected(std::move(block.error())); }
+      block_ = *std::move(block);
+      handle_ = slice.block;
+      next_row_ = 0;
+      totals_.add(block_);
+    }
+    if (slice.block != handle_ || slice.first_row != next_row_) { return damaged("the directory of ids skips rows"); }
+    const auto ids = ids_in(block_.rows, slice);
+    if (!ids) { return std::unexpected(ids.error()); }
+    next_row_ += ids->size();
+    return {};
+  }
+
+  [[nodiscard]] Checked finish() const {
+    const Section& section = pack_.trailer().section(kind_);
+    if (next_row_ != block_.rows.size() || handle_.end() != section.end - section.begin) {
+      return damaged("the directory of ids ends before the ids");
+    }
+    return totals_.compare(section);
+  }
+
+ private:
+  const PackReader& pack_;
+  SectionKind kind_;
+  BlockHandle handle_;
+  Rows<Id> block_;
+  std::size_t next_row_ = 0;
+  Totals totals_;
+};
+
+/// Goes through a sorted section, block by block.
+template <class Row>
+class SortedWalk {
+ public:
+  explicit SortedWalk(SortedReader<Row> reader) : reader_(std::move(reader)) {}
+
+  /// The next row of the block at hand; null if there is none.
+  [[nodiscard]] const Row* next_row() { return next_row_ < block_.rows.size() ? &block_.rows[next_row_++] : nullptr; }
+  [[nodiscard]] bool has_next_block() const { return next_block_ < reader_.block_count(); }
+  [[nodiscard]] Checked read_next_block() {
+    auto block = reader_.block(next_block_++);
+    if (!block) { return std::unexpected(std::move(block.error())); }
+    block_ = *std::move(block);
+    next_row_ = 0;
+    totals_.add(block_);
+    return {};
+  }
+  [[nodiscard]] Checked finish(const Section& section) const { return totals_.compare(section); }
+
+ private:
+  SortedReader<Row> reader_;
+  Rows<Row> block_;
+  std::size_t next_row_ = 0;
+  std::size_t next_block_ = 0;
+  Totals totals_;
+};
+
+/// Calls `verify` with the first of the slices that share a block.
+template <class AnySlice>
+Checked each_block(const std::expected<SortedReader<AnySlice>, Error>& directory, auto verify) {
+  if (!directory) { return std::unexpected(directory.error()); }
+  for (std::size_t block = 0; block < directory->block_count(); ++block) {
+    const auto slices = directory->block(block);
+    if (!slices) { return std::unexpected(slices.error()); }
+    for (const AnySlice& slice : slices->rows) {
+      if (auto verified = slice.first_row == 0 ? verify(slice) : Checked(); !verified) { return verified; }
+    }
+  }
+  return {};
+}
 
 std::expected<PackReader, Error> open_numbered(ReadAt read_at, std::uint64_t file_size, std::uint64_t number) {
   auto pack = PackReader::open(std::move(read_at), file_size);
@@ -98,47 +194,45 @@ std::expected<PackReader, Error> open_numbered(ReadAt read_at, std::uint64_t fil
 
 }  // namespace checking
 
-/// Goes through the directory slice by slice, and then through the ids block by block.
+/// Goes through the directory slice by slice, through the sorted ids, and then through the directory of ids.
 class PackCheck::Walk {
  public:
-  Walk(PackReader pack, SortedReader<Slice> directory, SortedReader<Id> ids)
-      : pack_(std::move(pack)), directory_(std::move(directory)), ids_(std::move(ids)), events_(pack_) {}
+  Walk(PackReader pack, SortedReader<Slice> directory, SortedReader<Id> ids, CopiedFrames copied)
+      : pack_(std::move(pack)), directory_(std::move(directory)), ids_(std::move(ids)), events_(pack_, copied) {}
+  void add(SortedReader<IdSlice> id_directory) { id_directory_.emplace(std::move(id_directory)); }
 
   [[nodiscard]] bool is_done() const { return is_done_; }
 
   [[nodiscard]] Checked step() {
-    if (next_slice_ < slices_.rows.size()) { return events_.add(slices_.rows[next_slice_++]); }
-    if (next_directory_block_ < directory_.block_count()) {
-      auto block = directory_.block(next_directory_block_++);
-      if (!block) { return std::unexpected(std::move(block.error())); }
-      directory_totals_.add(*block);
-      slices_ = *std::move(block);
-      next_slice_ = pack_.eviction() ? slices_.rows.size() : 0;
-      return {};
+    if (const Slice* const slice = pack_.eviction() ? nullptr : directory_.next_row()) { return events_.add(*slice); }
+    if (directory_.has_next_block()) { return directory_.read_next_block(); }
+    if (ids_.has_next_block()) { return ids_.read_next_block(); }
+    if (const IdSlice* const slice = id_directory_ ? id_directory_->next_row() : nullptr) {
+      return (slice->is_loose ? loose_ids_ : event_ids_).add(*slice);
     }
-    if (next_id_block_ < ids_.block_count()) {
-      const auto block = ids_.block(next_id_block_++);
-      if (!block) { return std::unexpected(block.error()); }
-      id_totals_.add(*block);
-      return {};
-    }
+    if (id_directory_ && id_directory_->has_next_block()) { return id_directory_->read_next_block(); }
     is_done_ = true;
-    if (auto ok = directory_totals_.compare(pack_.trailer().section(SectionKind::directory)); !ok) { return ok; }
-    if (auto ok = pack_.eviction() ? Checked() : events_.finish(); !ok) { return ok; }
-    return id_totals_.compare(pack_.trailer().section(SectionKind::ids));
+    return finish();
   }
 
  private:
+  [[nodiscard]] Checked finish() const {
+    const Trailer& trailer = pack_.trailer();
+    if (auto ok = directory_.finish(trailer.section(SectionKind::directory)); !ok) { return ok; }
+    if (auto ok = pack_.eviction() ? Checked() : events_.finish(); !ok) { return ok; }
+    if (auto ok = ids_.finish(trailer.section(SectionKind::ids)); !ok || !id_directory_) { return ok; }
+    if (auto ok = id_directory_->finish(trailer.section(SectionKind::id_directory)); !ok) { return ok; }
+    if (auto ok = event_ids_.finish(); !ok) { return ok; }
+    return loose_ids_.finish();
+  }
+
   const PackReader pack_;
-  const SortedReader<Slice> directory_;
-  const SortedReader<Id> ids_;
+  checking::SortedWalk<Slice> directory_;
+  checking::SortedWalk<Id> ids_;
+  std::optional<checking::SortedWalk<IdSlice>> id_directory_;
   checking::EventWalk events_;
-  Rows<Slice> slices_;  ///< of the directory's block that was read last
-  std::size_t next_slice_ = 0;
-  std::size_t next_directory_block_ = 0;
-  std::size_t next_id_block_ = 0;
-  checking::Totals directory_totals_;
-  checking::Totals id_totals_;
+  checking::IdWalk event_ids_{pack_, SectionKind::event_ids};
+  checking::IdWalk loose_ids_{pack_, SectionKind::loose_ids};
   bool is_done_ = false;
 };
 
@@ -153,12 +247,18 @@ std::expected<PackCheck, Error> PackCheck::begin(ReadAt read_at, std::uint64_t f
   return begin(*pack);
 }
 
-std::expected<PackCheck, Error> PackCheck::begin(const PackReader& pack) {
+std::expected<PackCheck, Error> PackCheck::begin(const PackReader& pack, CopiedFrames copied) {
   auto directory = pack.directory();
   if (!directory) { return std::unexpected(std::move(directory.error())); }
   auto ids = pack.ids();
   if (!ids) { return std::unexpected(std::move(ids.error())); }
-  return PackCheck(std::make_unique<Walk>(pack, *std::move(directory), *std::move(ids)));
+  auto walk = std::make_unique<Walk>(pack, *std::move(directory), *std::move(ids), copied);
+  if (pack.trailer().version == PackVersion::spans) {
+    auto id_directory = pack.id_directory();
+    if (!id_directory) { return std::unexpected(std::move(id_directory.error())); }
+    walk->add(*std::move(id_directory));
+  }
+  return PackCheck(std::move(walk));
 }
 
 bool PackCheck::is_done() const {
@@ -191,27 +291,23 @@ std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, s
 std::expected<void, Error> check_checksums(ReadAt read_at, std::uint64_t file_size, std::uint64_t number) {
   const auto pack = checking::open_numbered(std::move(read_at), file_size, number);
   if (!pack) { return std::unexpected(pack.error()); }
-  const auto directory = pack->directory();
-  if (!directory) { return std::unexpected(directory.error()); }
-  BlockHandle last;
-  for (std::size_t block = 0; block < directory->block_count(); ++block) {
-    const auto slices = directory->block(block);
-    if (!slices) { return std::unexpected(slices.error()); }
-    for (const Slice& slice : slices->rows) {
-      if (pack->eviction() || std::exchange(last, slice.block) == slice.block) { continue; }
-      if (auto verified = pack->verify(SectionKind::events, slice.block); !verified) { return verified; }
-    }
-  }
+  const auto verify_events = [&pack](const Slice& slice) {
+    return pack->eviction() ? Checked() : pack->verify(SectionKind::events, slice.block);
+  };
+  if (auto verified = checking::each_block(pack->directory(), verify_events); !verified) { return verified; }
   const auto ids = pack->ids();
   if (!ids) { return std::unexpected(ids.error()); }
   for (std::size_t block = 0; block < ids->block_count(); ++block) {
     if (auto verified = pack->verify(SectionKind::ids, ids->handle(block)); !verified) { return verified; }
   }
-  return {};
+  if (pack->trailer().version == PackVersion::rows) { return {}; }
+  return checking::each_block(pack->id_directory(), [&pack](const IdSlice& slice) { return pack->verify(slice); });
 }
 
-std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, raft::Bytes bytes) {
-  if (auto checked = check_pack(reading(bytes.view()), bytes.size(), number); !checked) {
+std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, raft::Bytes bytes, CopiedFrames copied) {
+  const auto pack = checking::open_numbered(reading(bytes.view()), bytes.size(), number);
+  auto check = pack ? PackCheck::begin(*pack, copied) : std::unexpected(pack.error());
+  if (auto checked = check ? check->finish() : std::unexpected(check.error()); !checked) {
     return in_file("pack " + std::to_string(number), std::move(checked.error()));
   }
   return CheckedPack(number, std::move(bytes));

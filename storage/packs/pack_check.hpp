@@ -25,7 +25,8 @@ class PackCheck {
   /// Reads the trailer and the indexes. damaged if the pack has another number.
   [[nodiscard]] static std::expected<PackCheck, Error> begin(ReadAt read_at, std::uint64_t file_size,
                                                              std::uint64_t number);
-  [[nodiscard]] static std::expected<PackCheck, Error> begin(const PackReader& pack);
+  [[nodiscard]] static std::expected<PackCheck, Error> begin(const PackReader& pack,
+                                                             CopiedFrames copied = CopiedFrames::decompress);
   PackCheck(PackCheck&&) noexcept;
   PackCheck& operator=(PackCheck&&) noexcept;
   ~PackCheck();
@@ -45,15 +46,15 @@ class PackCheck {
 /// check_pack for a file that should be the pack `number`.
 [[nodiscard]] std::expected<void, Error> check_pack(ReadAt read_at, std::uint64_t file_size, std::uint64_t number);
 
-/// Follows the checksums from the trailer to every block, and decompresses only the directory and the indexes. That
-/// finds any byte that has changed since the pack was built, at a cost that depends on the file's size and not on its
-/// content.
+/// Follows the checksums from the trailer to every block, and decompresses only directories, indexes, and blocks with
+/// copied frames. That finds any byte that has changed since the pack was built.
 [[nodiscard]] std::expected<void, Error> check_checksums(ReadAt read_at, std::uint64_t file_size, std::uint64_t number);
 
 /// The bytes of a pack, which have passed check_pack. So the check need not run on the thread that writes them.
 class CheckedPack {
  public:
-  [[nodiscard]] static std::expected<CheckedPack, Error> of(std::uint64_t number, raft::Bytes bytes);
+  [[nodiscard]] static std::expected<CheckedPack, Error> of(std::uint64_t number, raft::Bytes bytes,
+                                                            CopiedFrames copied = CopiedFrames::decompress);
 
   [[nodiscard]] std::uint64_t number() const { return number_; }
   [[nodiscard]] std::string_view bytes() const { return bytes_.view(); }

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/direct_buffer.hpp"
 #include "storage/file.hpp"
 #include "storage/folder.hpp"
 #include "storage/log/segment_files.hpp"
@@ -39,18 +40,31 @@ std::optional<PackRecord> record_of_name(std::string_view name) {
   return pack_file_name(record) == name ? std::optional(record) : std::nullopt;
 }
 
-/// Writes and flushes the file, and verifies what the disk has.
+/// Whole pieces go past the page cache where the file system can, which saves filling and emptying it. The rest may
+/// have any size, so it goes through the cache.
+std::span<char> next_piece(const File& file, DirectBuffer& buffer, std::size_t bytes_left) {
+  go_through(bytes_left >= File::kPieceBytes ? Through::disk : Through::page_cache, file.descriptor());
+  return std::span(buffer).first(std::min(File::kPieceBytes, bytes_left));
+}
+
+/// Writes and flushes the file piece by piece, and verifies what the disk has.
 std::expected<void, Error> write_pack(const std::string& path, std::string_view bytes) {
   auto file = File::open(path, O_RDWR | O_CREAT | O_TRUNC, "create the file");
   if (!file) { return std::unexpected(std::move(file.error())); }
-  if (auto written = file->write_in_pieces(0, bytes); !written) { return written; }
-  if (auto synced = file->sync(); !synced) { return synced; }
+  DirectBuffer buffer(std::min(File::kPieceBytes, bytes.size()));
+  for (std::size_t at = 0; at < bytes.size(); at += File::kPieceBytes) {
+    const std::span<char> piece = next_piece(*file, buffer, bytes.size() - at);
+    bytes.copy(piece.data(), piece.size(), at);
+    if (auto written = file->write_at(at, {piece.data(), piece.size()}); !written) { return written; }
+    if (auto synced = file->sync(); !synced) { return synced; }
+  }
   file->forget_cached();
-  std::string piece;
-  for (std::size_t at = 0; at < bytes.size(); at += piece.size()) {
-    piece.resize(std::min(File::kPieceBytes, bytes.size() - at));
+  for (std::size_t at = 0; at < bytes.size(); at += File::kPieceBytes) {
+    const std::span<char> piece = next_piece(*file, buffer, bytes.size() - at);
     if (auto read = file->read_at(at, piece); !read) { return read; }
-    if (piece != bytes.substr(at, piece.size())) { return in_file(path, {Errc::damaged, "is not what was written"}); }
+    if (std::string_view(piece.data(), piece.size()) != bytes.substr(at, piece.size())) {
+      return in_file(path, {Errc::damaged, "is not what was written"});
+    }
   }
   return {};
 }

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 #include <string>
 
+#include "raft/check.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage::packs {
@@ -44,8 +46,26 @@ bool is_index_of(const std::vector<IndexRow>& index, const Section& section) {
          std::ranges::is_sorted(index, {}, &IndexRow::last_key);
 }
 
-bool are_sorted(const std::vector<Slice>& slices) {
-  return std::ranges::is_sorted(slices, {}, &Slice::topic);
+template <class AnySlice>
+bool are_sorted(const std::vector<AnySlice>& slices) {
+  return std::ranges::is_sorted(slices, {}, &AnySlice::topic);
+}
+
+/// A directory is written before the sections of ids have their places, so its handles count from their beginning.
+BlockHandle placed_in(const Section& section, BlockHandle handle) {
+  handle.place += section.begin;
+  return handle;
+}
+
+SectionKind section_of(const IdSlice& slice) {
+  return slice.is_loose ? SectionKind::loose_ids : SectionKind::event_ids;
+}
+
+/// A block stores a text that repeats only once, so the address nearly always tells. Moves `known` to the equal text.
+bool follow_topic(std::string_view& known, std::string_view topic) {
+  const bool is_same = topic.size() == known.size() && (topic.data() == known.data() || topic == known);
+  known = topic;
+  return is_same;
 }
 
 /// A block stores a text that repeats only once, so the addresses show that most neighbours differ only in their ids.
@@ -138,6 +158,7 @@ std::expected<Rows<Row>, Error> SortedReader<Row>::find(std::string_view key) co
 
 template class SortedReader<Slice>;
 template class SortedReader<Id>;
+template class SortedReader<IdSlice>;
 
 std::expected<PackReader, Error> PackReader::open(ReadAt read_at, std::uint64_t file_size) {
   const auto ending = read_ending(read_at, file_size);
@@ -179,27 +200,70 @@ std::expected<SortedReader<Id>, Error> PackReader::ids() const {
   return SortedReader<Id>::open(read_at_, trailer_.section(SectionKind::ids));
 }
 
-std::expected<raft::Bytes, Error> PackReader::raw_event_block(const BlockHandle& handle) const {
-  if (eviction_) { return std::unexpected(Error{Errc::evicted, "the events are in the object " + eviction_->key}); }
-  return read_raw(read_at_, trailer_.section(SectionKind::events), handle);
+std::expected<SortedReader<IdSlice>, Error> PackReader::id_directory() const {
+  WEIR_CHECK(trailer_.version == PackVersion::spans);
+  return SortedReader<IdSlice>::open(read_at_, trailer_.section(SectionKind::id_directory));
 }
 
-std::expected<Rows<Event>, Error> PackReader::event_block(const BlockHandle& handle) const {
-  return rows_of<Event>(raw_event_block(handle));
+std::expected<Rows<Id>, Error> PackReader::id_block(const IdSlice& slice) const {
+  const Section& section = trailer_.section(section_of(slice));
+  return rows_of<Id>(read_raw(read_at_, section, placed_in(section, slice.block)));
+}
+
+std::expected<std::string, Error> PackReader::stored_event_block(const BlockHandle& handle) const {
+  if (eviction_) { return std::unexpected(Error{Errc::evicted, "the events are in the object " + eviction_->key}); }
+  return read_stored(read_at_, trailer_.section(SectionKind::events), handle);
+}
+
+std::expected<raft::Bytes, Error> PackReader::decompress_events(const Slice& slice, std::string_view stored,
+                                                                CopiedFrames copied) const {
+  const bool has_ids = slice.id_block != BlockHandle{};
+  if (std::max(slice.block.raw_size, slice.id_block.raw_size) > kBlockBytesMax ||
+      (has_ids && trailer_.version == PackVersion::rows)) {
+    return damaged("the directory names a block that the pack cannot have");
+  }
+  const std::size_t size = slice.block.raw_size + slice.id_block.raw_size;
+  const std::shared_ptr<char[]> raw = std::make_shared_for_overwrite<char[]>(size);
+  auto done = decompress_block_to(raw.get(), slice.block, stored, copied);
+  if (done && has_ids) {
+    const Section& section = trailer_.section(SectionKind::event_ids);
+    const BlockHandle handle = placed_in(section, slice.id_block);
+    auto ids = read_stored(read_at_, section, handle);
+    if (!ids) { return std::unexpected(std::move(ids.error())); }
+    done = decompress_block_to(raw.get() + slice.block.raw_size, handle, *ids, CopiedFrames::decompress);
+  }
+  if (!done) { return std::unexpected(std::move(done.error())); }
+  return raft::Bytes(raw, {raw.get(), size});
+}
+
+std::expected<EventRows, Error> PackReader::event_block(const Slice& slice) const {
+  auto stored = stored_event_block(slice.block);
+  if (!stored) { return std::unexpected(std::move(stored.error())); }
+  auto raw = decompress_events(slice, *stored);
+  if (!raw) { return std::unexpected(std::move(raw.error())); }
+  return EventRows(*std::move(raw), slice.id_block.raw_size);
 }
 
 std::expected<void, Error> PackReader::verify(SectionKind section, const BlockHandle& handle) const {
   auto stored = read_stored(read_at_, trailer_.section(section), handle);
   if (!stored) { return std::unexpected(std::move(stored.error())); }
-  return verify_block(handle, *stored);
+  if (auto verified = verify_block(handle, *stored); !verified) { return verified; }
+  if (parts_of(handle, *stored).copied_frames.empty()) { return {}; }
+  auto raw = decompress_block(handle, *stored);
+  if (!raw) { return std::unexpected(std::move(raw.error())); }
+  return {};
+}
+
+std::expected<void, Error> PackReader::verify(const IdSlice& slice) const {
+  return verify(section_of(slice), placed_in(trailer_.section(section_of(slice)), slice.block));
 }
 
 std::expected<Rows<Event>, Error> PackReader::events(const Slice& slice) const {
-  auto block = event_block(slice.block);
-  if (!block) { return block; }
-  const auto own = events_in(block->rows, slice);
+  auto block = event_block(slice);
+  if (!block) { return std::unexpected(std::move(block.error())); }
+  const auto own = events_in(*block, slice);
   if (!own) { return std::unexpected(own.error()); }
-  return Rows<Event>{.rows = {own->begin(), own->end()}, .blocks = std::move(block->blocks)};
+  return Rows<Event>{.rows = {own->begin(), own->end()}, .blocks = {block->block()}};
 }
 
 std::expected<std::span<const Event>, Error> events_in(EventRows& block, Slice slice) {
@@ -215,20 +279,34 @@ std::expected<std::span<const Event>, Error> events_in(std::span<const Event> bl
   Slice found{.topic = slice.topic,
               .first_row = slice.first_row,
               .block = slice.block,
-              .timestamps_below = slice.timestamps_below};
+              .timestamps_below = slice.timestamps_below,
+              .id_block = slice.id_block};
   std::string_view topic = slice.topic;
   for (const Event& event : events) {
-    // A block stores a text that repeats only once, so the address nearly always tells.
-    const bool is_same =
-        event.topic.size() == topic.size() && (event.topic.data() == topic.data() || event.topic == topic);
-    topic = event.topic;
-    if (!is_same || (found.count > 0 && !found.precedes(event))) {
+    if (!follow_topic(topic, event.topic) || (found.count > 0 && !found.precedes(event))) {
       return damaged("the events of a block are out of order");
     }
     found.add(event);
   }
   if (found != slice) { return damaged("a block has other events than the directory says"); }
   return events;
+}
+
+std::expected<std::span<const Id>, Error> ids_in(std::span<const Id> block, const IdSlice& slice) {
+  if (slice.first_row > block.size() || slice.count > block.size() - slice.first_row) {
+    return damaged("a block has fewer ids than the directory says");
+  }
+  const auto ids = block.subspan(slice.first_row, slice.count);
+  IdSlice found{.topic = slice.topic, .is_loose = slice.is_loose, .first_row = slice.first_row, .block = slice.block};
+  std::string_view topic = slice.topic;
+  for (const Id& id : ids) {
+    if (!follow_topic(topic, id.topic) || id.kind != IdKind::event || (found.count > 0 && !found.precedes(id))) {
+      return damaged("the ids of a block are out of order");
+    }
+    found.add(id);
+  }
+  if (found != slice) { return damaged("a block has other ids than the directory says"); }
+  return ids;
 }
 
 }  // namespace weir::storage::packs

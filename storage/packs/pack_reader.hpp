@@ -37,7 +37,7 @@ struct Rows {
   std::vector<raft::Bytes> blocks;
 };
 
-/// The directory or the ids of a pack, with their index in memory.
+/// A directory or the sorted ids of a pack, with the index in memory.
 template <class Row>
 class SortedReader {
  public:
@@ -73,15 +73,23 @@ class PackReader {
   [[nodiscard]] const std::optional<EvictionNote>& eviction() const { return eviction_; }
   [[nodiscard]] std::expected<SortedReader<Slice>, Error> directory() const;
   [[nodiscard]] std::expected<SortedReader<Id>, Error> ids() const;
+  /// Requires version 2.
+  [[nodiscard]] std::expected<SortedReader<IdSlice>, Error> id_directory() const;
+  /// The whole block of a slice of that directory (ids_in). An evicted pack has it too.
+  [[nodiscard]] std::expected<Rows<Id>, Error> id_block(const IdSlice& slice) const;
 
   /// The events of one slice, with one read.
   [[nodiscard]] std::expected<Rows<Event>, Error> events(const Slice& slice) const;
-  /// A whole block, for a reader that wants several of its slices (events_in).
-  [[nodiscard]] std::expected<Rows<Event>, Error> event_block(const BlockHandle& handle) const;
-  /// The same, decompressed but not decoded: for EventRows.
-  [[nodiscard]] std::expected<raft::Bytes, Error> raw_event_block(const BlockHandle& handle) const;
-  /// Reads a block and compares its checksum, without decompressing it.
+  /// The whole block of a slice, for a reader that wants several of its slices (events_in).
+  [[nodiscard]] std::expected<EventRows, Error> event_block(const Slice& slice) const;
+  /// The same in two steps, for a block that may come from elsewhere. The bytes end with those of its ids.
+  [[nodiscard]] std::expected<std::string, Error> stored_event_block(const BlockHandle& handle) const;
+  [[nodiscard]] std::expected<raft::Bytes, Error> decompress_events(
+      const Slice& slice, std::string_view stored, CopiedFrames copied = CopiedFrames::decompress) const;
+  /// Reads a block and compares its checksum. It is decompressed only if it has copied frames, as no node has done that
+  /// when it built the pack.
   [[nodiscard]] std::expected<void, Error> verify(SectionKind section, const BlockHandle& handle) const;
+  [[nodiscard]] std::expected<void, Error> verify(const IdSlice& slice) const;
 
  private:
   PackReader(ReadAt read_at, Trailer trailer) : read_at_(std::move(read_at)), trailer_(std::move(trailer)) {}
@@ -97,5 +105,7 @@ class PackReader {
 [[nodiscard]] std::expected<std::span<const Event>, Error> events_in(std::span<const Event> block, const Slice& slice);
 /// The same, without decoding the others. Valid as EventRows::read.
 [[nodiscard]] std::expected<std::span<const Event>, Error> events_in(EventRows& block, Slice slice);
+/// Likewise for ids.
+[[nodiscard]] std::expected<std::span<const Id>, Error> ids_in(std::span<const Id> block, const IdSlice& slice);
 
 }  // namespace weir::storage::packs

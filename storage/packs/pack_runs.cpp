@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "storage/packs/pending_run.hpp"
+
 namespace weir::storage {
 namespace {
 
@@ -44,6 +46,24 @@ PackRuns::PackRuns(const std::string& generation, std::shared_ptr<IdRunFiles> du
       drafts_(generation, kDraftChain),
       in_use_(durable_.get()) {}
 
+IdRuns PackRuns::runs() const {
+  IdRuns all = in_use_.load()->runs();
+  if (auto pending = pending_behind(all.empty() ? raft::Index{} : all.back()->last_index())) {
+    all.push_back(std::move(pending));
+  }
+  return all;
+}
+
+std::shared_ptr<const PendingRun> PackRuns::pending_behind(raft::Index covered) const {
+  const std::scoped_lock lock(mutex_);
+  return pending_ != nullptr && pending_->first_index() == covered.next() ? pending_ : nullptr;
+}
+
+void PackRuns::set_pending(std::shared_ptr<const PendingRun> pending) {
+  const std::scoped_lock lock(mutex_);
+  pending_.swap(pending);
+}
+
 void PackRuns::pace_merges(bool are_paced) {
   for (IdRunFiles* const chain : {durable_.get(), &interim_}) {
     chain->pace_merges(are_paced ? keys_in_memory_ : UINT64_MAX);
@@ -65,11 +85,14 @@ std::expected<void, Error> PackRuns::update(std::span<const IndexedPack> packs, 
 void PackRuns::forget_behind(raft::Index index) {
   durable_->forget_behind(index);
   interim_.forget_behind(index);
+  const auto pending = pending_behind(in_use_.load()->covered());
+  if (pending == nullptr || pending->last_index() > index) { set_pending(nullptr); }
 }
 
 // The old runs go first: the new one may end earlier, and needs their space. Look-ups in flight keep them open.
 PackRuns::Done PackRuns::rebuild(IdRunFiles& chain, std::span<const IndexedPack> packs, const KeysOf& keys_of) {
   has_rebuild_failed_ = true;
+  set_pending(nullptr);
   in_use_ = &chain;
   if (auto cleared = interim_.clear(); !cleared) { return cleared; }
   if (auto cleared = chain.clear(); !cleared) { return cleared; }
@@ -79,21 +102,39 @@ PackRuns::Done PackRuns::rebuild(IdRunFiles& chain, std::span<const IndexedPack>
 }
 
 PackRuns::Done PackRuns::extend(IdRunFiles& chain, std::span<const IndexedPack> packs, const KeysOf& keys_of) {
-  const raft::Index covered = chain.covered();
+  auto pending = pending_behind(chain.covered());
+  const raft::Index covered = pending == nullptr ? chain.covered() : pending->last_index();
   std::vector<IndexedPack> missing;
+  std::uint64_t key_count = 0;
   for (const IndexedPack& pack : packs) {
-    if (pack.last_index > covered) { missing.push_back(pack); }
+    if (pack.last_index <= covered) { continue; }
+    missing.push_back(pack);
+    key_count += pack.key_count;
   }
   if (missing.empty()) { return {}; }
+  const std::uint64_t all_keys = key_count + (pending == nullptr ? 0 : pending->size());
+  if (missing.size() == 1 && key_count >= kPendingKeysMin && all_keys < keys_in_memory_) {
+    std::vector<KeyedPlace> keys;
+    if (auto found = keys_of(missing.front().file, keys); !found) { return found; }
+    if (pending == nullptr) { pending = std::make_shared<const PendingRun>(covered.next(), keys_in_memory_); }
+    set_pending(std::make_shared<const PendingRun>(*pending, missing.front().last_index, keys));
+    return {};
+  }
   Done added = add_run(chain, missing, keys_of);
   drafts_.forget_before(raft::Index{UINT64_MAX});
-  if (added) { chain.merge(kAllKeys); }
-  return added;
+  if (!added) { return added; }
+  set_pending(nullptr);
+  chain.merge(kAllKeys);
+  return {};
 }
 
 PackRuns::Done PackRuns::add_run(IdRunFiles& chain, std::span<const IndexedPack> packs, const KeysOf& keys_of) {
   raft::Index last;
   std::vector<KeyedPlace> keys;
+  if (const auto pending = pending_behind(chain.covered())) {
+    keys.reserve(pending->size() + packs.front().key_count);
+    pending->copy_to(keys);
+  }
   for (const IndexedPack& pack : packs) {
     if (keys.size() >= keys_in_memory_) {
       if (auto drafted = drafts_.add(drafts_.covered().next(), keys, kAllKeys); !drafted) { return drafted; }

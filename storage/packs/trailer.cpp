@@ -7,11 +7,9 @@
 namespace weir::storage::packs {
 namespace {
 
-constexpr std::uint16_t kPackVersion = 1;
 constexpr std::uint16_t kCodecZstd = 1;
 constexpr std::size_t kTrailerFixedSize = 64;
 constexpr std::size_t kSectionSize = 64;
-constexpr std::uint32_t kKnownSections = std::to_underlying(SectionKind::ids);
 
 std::unexpected<Error> too_new(const std::string& what) {
   return std::unexpected(
@@ -43,19 +41,22 @@ Section load_section(const char* in) {
 }
 
 /// The known sections come first, and all together fill the file up to `end`.
-std::expected<void, Error> check_sections(const std::vector<Section>& sections, std::uint64_t end) {
+std::expected<void, Error> check_sections(const Trailer& trailer, std::uint64_t end) {
+  const std::vector<Section>& sections = trailer.sections;
+  const std::uint32_t known =
+      std::to_underlying(trailer.version == PackVersion::rows ? SectionKind::ids : SectionKind::id_directory);
   std::uint64_t next = 0;
   for (std::size_t number = 0; number < sections.size(); ++number) {
     const Section& section = sections[number];
     const std::uint32_t kind = std::to_underlying(section.kind);
-    if (kind > kKnownSections && kind < kRequiredSections) { return too_new("section " + std::to_string(kind)); }
-    const bool is_in_order = number < kKnownSections ? kind == number + 1 : kind >= kRequiredSections;
+    if (kind > known && kind < kRequiredSections) { return too_new("section " + std::to_string(kind)); }
+    const bool is_in_order = number < known ? kind == number + 1 : kind >= kRequiredSections;
     if (!is_in_order || section.begin != next || section.end < next) {
       return damaged("the pack's sections are out of order");
     }
     next = section.end;
   }
-  if (sections.size() < kKnownSections || next != end) { return damaged("the pack's sections do not fill it"); }
+  if (sections.size() < known || next != end) { return damaged("the pack's sections do not fill it"); }
   return {};
 }
 
@@ -64,7 +65,7 @@ std::expected<void, Error> check_sections(const std::vector<Section>& sections, 
 std::uint64_t Trailer::content_digest() const {
   std::string content;
   for (const Section& each : sections) {
-    if (each.kind == SectionKind::directory) { continue; }
+    if (each.kind == SectionKind::directory || each.kind == SectionKind::id_directory) { continue; }
     little_endian::append(content, std::to_underlying(each.kind));
     little_endian::append(content, each.row_count);
     little_endian::append(content, each.digest);
@@ -72,10 +73,16 @@ std::uint64_t Trailer::content_digest() const {
   return xxh3(content);
 }
 
+std::uint64_t Trailer::id_count() const {
+  const std::uint64_t sorted = section(SectionKind::ids).row_count;
+  if (version == PackVersion::rows) { return sorted; }
+  return sorted + section(SectionKind::event_ids).row_count + section(SectionKind::loose_ids).row_count;
+}
+
 std::string encode_trailer(const Trailer& trailer) {
   const PackName& name = trailer.name;
   std::string out(kTrailerFixedSize + trailer.sections.size() * kSectionSize, '\0');
-  store(out.data() + 16, kPackVersion);
+  store(out.data() + 16, std::to_underlying(trailer.version));
   store(out.data() + 18, kCodecZstd);
   store(out.data() + 24, name.number);
   store(out.data() + 32, name.first_index.value);
@@ -93,8 +100,9 @@ std::expected<Trailer, Error> decode_trailer(std::string_view bytes, std::uint64
   if (auto ok = check_prefix(bytes, Magic::pack, kTrailerFixedSize, "the pack's trailer"); !ok) {
     return std::unexpected(std::move(ok.error()));
   }
-  if (const auto version = load<std::uint16_t>(bytes.data() + 16); version != kPackVersion) {
-    return too_new("version " + std::to_string(version));
+  const auto version = static_cast<PackVersion>(load<std::uint16_t>(bytes.data() + 16));
+  if (version != PackVersion::rows && version != PackVersion::spans) {
+    return too_new("version " + std::to_string(std::to_underlying(version)));
   }
   if (const auto codec = load<std::uint16_t>(bytes.data() + 18); codec != kCodecZstd) {
     return too_new("codec " + std::to_string(codec));
@@ -107,11 +115,12 @@ std::expected<Trailer, Error> decode_trailer(std::string_view bytes, std::uint64
   Trailer trailer{.name = {.number = load_u64(bytes, 24),
                            .first_index = raft::Index{load_u64(bytes, 32)},
                            .last_index = raft::Index{load_u64(bytes, 40)}},
-                  .sections = {}};
+                  .sections = {},
+                  .version = version};
   for (std::size_t at = kTrailerFixedSize; at < sections_end; at += kSectionSize) {
     trailer.sections.push_back(load_section(bytes.data() + at));
   }
-  if (auto ok = check_sections(trailer.sections, place); !ok) { return std::unexpected(std::move(ok.error())); }
+  if (auto ok = check_sections(trailer, place); !ok) { return std::unexpected(std::move(ok.error())); }
   if (trailer.content_digest() != load_u64(bytes, 48)) {
     return damaged("the pack's digest is not that of its sections");
   }

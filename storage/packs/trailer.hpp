@@ -23,8 +23,21 @@ struct PackName {
   friend bool operator==(const PackName&, const PackName&) = default;
 };
 
-/// Every pack begins with these three, in this order.
-enum class SectionKind : std::uint32_t { events = 1, directory = 2, ids = 3 };
+/// Numbers are on disk.
+enum class PackVersion : std::uint16_t {
+  rows = 1,   ///< an event has its id, and each remembered id has another row in the sorted section
+  spans = 2,  ///< remembered ids lie beside their events, in the same order; all other ids are digests
+};
+
+/// A pack begins with these, in this order; one of version 1 with the first three.
+enum class SectionKind : std::uint32_t {
+  events = 1,
+  directory = 2,
+  ids = 3,        ///< sorted; in version 2, only claims, releases and keys of batches
+  event_ids = 4,  ///< of the pack's events
+  loose_ids = 5,  ///< of events that are gone
+  id_directory = 6,
+};
 /// A reader refuses a pack with an unknown section below this kind, and skips one from here on.
 inline constexpr std::uint32_t kRequiredSections = 128;
 
@@ -35,19 +48,22 @@ struct Section {
   std::uint64_t end = 0;
   std::uint64_t row_count = 0;
   std::uint64_t digest = 0;  ///< XXH3-64 of each uncompressed block but the index, seeded with the one before
-  BlockHandle index{};       ///< its last block; all zero for events, whose index is the directory
+  BlockHandle index{};       ///< its last block; all zero for a section that has a directory
   friend bool operator==(const Section&, const Section&) = default;
 };
 
 struct Trailer {
   PackName name;
   std::vector<Section> sections;
+  PackVersion version = PackVersion::rows;
 
   /// Requires that the trailer has it, as one that was decoded does.
   [[nodiscard]] const Section& section(SectionKind kind) const { return sections[static_cast<std::size_t>(kind) - 1]; }
-  /// Equal for packs of the same rows, however they were compressed. It leaves out the directory, which has places and
-  /// sizes in the file.
+  /// Equal for packs of the same rows, however they were compressed. It leaves out the directories, which have places
+  /// and sizes in the file.
   [[nodiscard]] std::uint64_t content_digest() const;
+  /// Of all kinds.
+  [[nodiscard]] std::uint64_t id_count() const;
   friend bool operator==(const Trailer&, const Trailer&) = default;
 };
 

@@ -1,8 +1,10 @@
 // Packs in a string, for the tests and the fuzz target. One thread.
 #pragma once
 
+#include <array>
 #include <expected>
 #include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -34,6 +36,21 @@ inline std::string pack_of(const std::vector<Event>& events, const std::vector<I
   return file;
 }
 
+/// One of version 2.
+inline std::string span_pack_of(const std::vector<EventSpan>& spans, const std::vector<Id>& loose_ids,
+                                int level = kZstdLevel) {
+  std::string file;
+  const auto append = [&file](std::string_view bytes) {
+    file += bytes;
+    return PackWriter::Done();
+  };
+  PackWriter writer(sample_pack_name(), append, level, PackVersion::spans);
+  for (const EventSpan& span : spans) { WEIR_CHECK(writer.add(span).has_value()); }
+  for (const Id& id : loose_ids) { WEIR_CHECK(writer.add_loose(id).has_value()); }
+  WEIR_CHECK(writer.finish().has_value());
+  return file;
+}
+
 /// `file` outlives the reader. A read beyond its end aborts. `reads` counts the calls.
 inline std::expected<PackReader, Error> open_pack(std::string_view file, std::size_t* reads = nullptr) {
   const auto read_at = [file, reads](std::uint64_t offset, std::span<char> out) {
@@ -58,39 +75,89 @@ inline std::string with_trailer(std::string_view sections, const std::string& tr
   return file;
 }
 
-/// The pack with each slice changed, and all checksums right. An evicted one stays as it is. Requires one without ids.
-inline std::string with_changed_slices(std::string_view file, const std::function<void(Slice&)>& change) {
-  const PackReader pack = open_pack(file).value();
-  const SortedReader<Slice> directory = pack.directory().value();
-  if (pack.eviction() || directory.block_count() == 0) { return std::string(file); }
-  Trailer trailer = pack.trailer();
-  Section& slices = trailer.sections[1];
-  Section& ids = trailer.sections[2];
-  WEIR_CHECK(ids.row_count == 0);
-  std::string changed(file.substr(0, slices.begin));
-  const auto append = [&changed](const RawBlock& raw) {
-    const std::string stored = BlockCompressor(1).compress(raw).value();
-    changed += stored;
-    return BlockHandle{changed.size() - stored.size(), stored.size(), raw.bytes.size(), xxh3(stored)};
-  };
-  ColumnWriter index;
-  slices.digest = 0;
-  for (std::size_t number = 0; number < directory.block_count(); ++number) {
-    Rows<Slice> block = directory.block(number).value();
-    ColumnWriter columns;
-    for (Slice& slice : block.rows) {
-      change(slice);
-      write_row(columns, slice);
+/// Copies a pack block by block, with all checksums right.
+class PackCopier {
+ public:
+  PackCopier(std::string_view file, int level) : file_(file), pack_(open_pack(file).value()), compressor_(level) {}
+
+  [[nodiscard]] std::string copy(const std::function<void(Slice&)>& change) {
+    Trailer trailer = pack_.trailer();
+    copy_events();
+    trailer.sections[0].end = copied_.size();
+    copy_sorted(pack_.directory().value(), trailer.sections[1], [this, &change](Slice& slice) {
+      slice.block = handles_.at(slice.block.place);
+      if (change) { change(slice); }
+    });
+    copy_sorted(pack_.ids().value(), trailer.sections[2], [](Id& /*id*/) {});
+    if (trailer.version == PackVersion::spans) {
+      for (Section& ids : std::span(trailer.sections).subspan(3, 2)) {
+        const std::string_view bytes = file_.substr(ids.begin, ids.end - ids.begin);
+        ids.begin = copied_.size();
+        ids.end = (copied_ += bytes).size();
+      }
+      copy_sorted(pack_.id_directory().value(), trailer.sections[5], [](IdSlice& /*slice*/) {});
     }
-    const RawBlock raw = columns.finish();
-    slices.digest = xxh3(raw.bytes, slices.digest);
-    write_row(index, IndexRow{.last_key = block.rows.back().topic, .block = append(raw)});
+    return with_trailer(copied_, encode_trailer(trailer));
   }
-  slices.index = append(index.finish());
-  slices.end = ids.begin = changed.size();
-  ids.index = append(ColumnWriter().finish());
-  ids.end = changed.size();
-  return with_trailer(changed, encode_trailer(trailer));
+
+ private:
+  BlockHandle append(const RawBlock& raw, std::string_view frames = {}) {
+    const std::string stored = compressor_.compress(raw).value().append(frames);
+    copied_ += stored;
+    return {copied_.size() - stored.size(), stored.size(), raw.bytes.size(), xxh3(stored)};
+  }
+
+  void copy_events() {
+    const SortedReader<Slice> directory = pack_.directory().value();
+    for (std::size_t number = 0; number < directory.block_count(); ++number) {
+      const Rows<Slice> slices = directory.block(number).value();
+      for (const Slice& slice : slices.rows) {
+        if (slice.first_row != 0) { continue; }
+        const std::string stored = pack_.stored_event_block(slice.block).value();
+        const BlockParts parts = parts_of(slice.block, stored);
+        const raft::Bytes raw = decompress_block(slice.block, stored).value();
+        BlockHandle& handle = handles_[slice.block.place];
+        handle = append({.bytes = std::string(raw.view().substr(0, parts.own_raw_size)), .column_ends = {}},
+                        parts.copied_frames);
+        handle.raw_size = slice.block.raw_size;
+      }
+    }
+  }
+
+  template <class Row>
+  void copy_sorted(const SortedReader<Row>& reader, Section& section, const auto& change) {
+    ColumnWriter index;
+    section.begin = copied_.size();
+    section.digest = 0;
+    for (std::size_t number = 0; number < reader.block_count(); ++number) {
+      Rows<Row> block = reader.block(number).value();
+      ColumnWriter columns;
+      for (Row& row : block.rows) {
+        change(row);
+        write_row(columns, row);
+      }
+      const RawBlock raw = columns.finish();
+      section.digest = xxh3(raw.bytes, section.digest);
+      write_row(index, IndexRow{.last_key = sort_key(block.rows.back()), .block = append(raw)});
+    }
+    section.index = append(index.finish());
+    section.end = copied_.size();
+  }
+
+  std::string_view file_;
+  PackReader pack_;
+  BlockCompressor compressor_;
+  std::string copied_;
+  std::map<std::uint64_t, BlockHandle> handles_;  ///< of the events, by their old places
+};
+
+/// The pack as another level of compression makes it, and with each slice changed. An evicted one stays as it is.
+inline std::string rewritten(std::string_view file, int level, const std::function<void(Slice&)>& change = nullptr) {
+  return open_pack(file).value().eviction() ? std::string(file) : PackCopier(file, level).copy(change);
+}
+
+inline std::string with_changed_slices(std::string_view file, const std::function<void(Slice&)>& change) {
+  return rewritten(file, kZstdLevel, change);
 }
 
 /// The example of storage/README.md.
@@ -110,6 +177,28 @@ inline std::vector<Id> sample_ids() {
            .time_ms = 50,
            .request_number = 99,
            .content_digest = "0123456789abcdef"}};
+}
+
+/// Topic `a` has two events with remembered ids in a frame, one without, and a loose id. A `frame` replaces the right
+/// one.
+inline std::string sample_span_pack(std::string frame = {}) {
+  if (frame.empty()) { frame = BlockCompressor(1).compress({.bytes = "hi you", .column_ends = {}}).value(); }
+  const std::array<std::uint32_t, 2> body_ends{2, 6};
+  const std::array<std::uint32_t, 2> id_ends{4, 8};
+  const EventSpan framed{.topic = "a",
+                         .count = 2,
+                         .offset = Offset{3},
+                         .position = Position{10},
+                         .time_ms = 50,
+                         .id = {.bytes = "id-1id-2", .ends = id_ends},
+                         .body = {.ends = body_ends},
+                         .is_framed = true,
+                         .frame = frame,
+                         .content_digests = "0123456789abcdef0123456789ABCDEF",
+                         .log_index = raft::Index{6}};
+  const Event plain{.topic = "a", .offset = Offset{5}, .position = Position{14}, .time_ms = 51, .id = "y", .body = "b"};
+  const Id loose{.topic = "a", .id = "digest", .log_index = raft::Index{5}, .content_digest = "0123456789abcdef"};
+  return span_pack_of({framed, span_of(plain, nullptr)}, {loose});
 }
 
 }  // namespace weir::storage::packs

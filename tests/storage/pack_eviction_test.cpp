@@ -28,7 +28,7 @@ TEST(EvictedPack, HasTheDirectoryAndTheDigestButNoEvents) {
   EXPECT_EQ(reader.eviction()->body_bytes + reader.eviction()->rest_bytes, whole.size());
   const auto slices = reader.directory()->block(0).value();
   const packs::BlockHandle last = slices.rows.back().block;
-  EXPECT_EQ(reader.event_block(last).error().code, Errc::evicted);
+  EXPECT_EQ(reader.event_block(slices.rows.back()).error().code, Errc::evicted);
   const auto fetched = packs::decompress_block(last, std::string_view(whole).substr(last.place, last.stored_size));
   EXPECT_EQ(packs::read_rows<packs::Event>(fetched->view())->back().offset, Offset{500'000});
 }

@@ -301,6 +301,32 @@ TEST_F(LmdbPacks, ManyKeysAreSortedInPartsThatLeaveNoFile) {
   EXPECT_THAT(files_like(data_, "packids", ""), SizeIs(1));
 }
 
+TEST_F(LmdbPacks, TheKeysOfLargePacksWaitInMemoryUntilTheyFillARunAndAStartReadsThemAgain) {
+  constexpr std::uint64_t kKeys = PackRuns::kPendingKeysMin;
+  auto runs = PackRuns::open(generation_of(data_), 3 * kKeys).value();
+  const auto all = keys_.packs(4, kKeys);
+  const auto add_up_to = [&](std::size_t count) {
+    keys_.read.clear();
+    ASSERT_TRUE(runs->update(std::span(all).first(count), keys_.keys_of(), OldKeys::keep).has_value());
+    EXPECT_THAT(keys_.read, testing::ElementsAre(count));
+    EXPECT_EQ(keys_in(runs->runs()), count * kKeys);
+  };
+  add_up_to(1);
+  add_up_to(2);
+  EXPECT_THAT(files_like(data_, "packids", ""), IsEmpty());
+  EXPECT_THAT(runs->runs(), SizeIs(1));
+  EXPECT_TRUE(keys_.are_in(runs->runs(), std::span(all).first(2)));
+  add_up_to(3);
+  add_up_to(4);
+  EXPECT_THAT(files_like(data_, "packids", ""), SizeIs(1));
+  EXPECT_TRUE(keys_.are_in(runs->runs(), std::span(all).subspan(1, 1)));
+  runs->forget_behind(all[2].last_index);
+  add_up_to(4);
+  runs = PackRuns::open(generation_of(data_), 3 * kKeys).value();
+  add_up_to(4);
+  EXPECT_TRUE(keys_.are_in(runs->runs(), std::span(all).last(1)));
+}
+
 TEST_F(LmdbPacks, AnInstallEndsTheCallsInFlightAndThenRemovesTheirFolder) {
   must_put(packs(), 3);
   const auto pieces = pieces_of(*store_, 50'000);

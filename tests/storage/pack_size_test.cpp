@@ -98,11 +98,16 @@ void expect_small(std::string (Bodies::*make)(std::uint64_t)) {
                    .request_number = each.position.value * 3,
                    .content_digest = texts.emplace_back(data_for(each.position.value, 1, 16))});
   }
+  std::vector<EventSpan> spans;
+  spans.reserve(kCount);
+  for (std::size_t number = 0; number < kCount; ++number) { spans.push_back(span_of(events[number], &ids[number])); }
+  const std::size_t for_ids_once = span_pack_of(spans, {}).size() - packed;
+  EXPECT_LE(for_ids_once, kCount * kBytesPerId * 2 / 3);
   std::ranges::sort(ids, {}, &Id::id);
   const std::size_t for_ids = pack_of(events, ids).size() - packed;
   EXPECT_LE(for_ids, kCount * kBytesPerId);
   std::cout << lines.size() << " bytes, with zstd " << plain << ", as a pack " << packed << ", and " << for_ids / kCount
-            << " for each id\n";
+            << " for each id, or in version 2 " << for_ids_once / kCount << "\n";
 }
 
 TEST(PackSize, OfLogLinesIsCloseToThatOfZstd) {

@@ -92,13 +92,17 @@ TEST(Pack, RandomRowsAreReadBackInOrder) {
   const auto directory = pack.directory().value();
   ASSERT_GT(directory.block_count(), 1U);
   auto expected = rows.events.begin();
-  Rows<Event> block;
+  EventRows block{raft::Bytes()};
+  std::span<const Event> block_rows;
   for (std::size_t number = 0; number < directory.block_count(); ++number) {
     const auto slices = directory.block(number).value();
     for (const Slice& slice : slices.rows) {
-      if (slice.first_row == 0) { block = pack.event_block(slice.block).value(); }
-      ASSERT_TRUE(slice.block.raw_size <= kEventBlockBytes || block.rows.size() == 1);
-      const auto events = events_in(block.rows, slice).value();
+      if (slice.first_row == 0) {
+        block = pack.event_block(slice).value();
+        block_rows = block.read_all().value();
+      }
+      ASSERT_TRUE(slice.block.raw_size <= kEventBlockBytes || block_rows.size() == 1);
+      const auto events = events_in(block_rows, slice).value();
       for (const Event& event : events) {
         ASSERT_TRUE(expected != rows.events.end() && event == *expected);
         ++expected;
@@ -286,7 +290,7 @@ TEST(Pack, LaterSectionsAreSkippedOnlyIfOptionalAndLaterFormatsAreRefused) {
   }
   for (const std::size_t version_codec_or_key : {16U, 18U, 20U}) {
     std::string later = encode_trailer(trailer);
-    ++later[version_codec_or_key];
+    later[version_codec_or_key] = 3;
     seal(later, Magic::pack);
     EXPECT_EQ(error_of(with_trailer(file.substr(0, end), later)), Errc::version);
   }
