@@ -13,8 +13,8 @@ add_custom_target(weir_wire_schemas DEPENDS ${headers})
 
 # The codec of the binary messages of clients, which clients/cpp/batch_publisher.cpp shares with the broker, and what it
 # needs: a program that links the client library gets nothing else of this folder.
-set(client_sources client_codec.cpp client_message.cpp dictionary.cpp flat.cpp publish_builder.cpp publish_rules.cpp
-                   publish_view.cpp publish_writer.cpp)
+set(client_sources client_codec.cpp client_message.cpp dictionary.cpp flat.cpp framed_bodies.cpp publish_builder.cpp
+                   publish_rules.cpp publish_view.cpp publish_writer.cpp)
 add_library(weir_client_codec STATIC ${client_sources})
 weir_compile_in_groups(weir_client_codec)
 add_dependencies(weir_client_codec weir_wire_schemas)
@@ -31,5 +31,5 @@ weir_compile_in_groups(weir_wire)
 add_dependencies(weir_wire weir_wire_schemas)
 # The core reads and writes the rows of state.fbs itself.
 target_include_directories(weir_wire SYSTEM PUBLIC ${generated})
-target_link_libraries(weir_wire PUBLIC weir_raft weir_client_codec weir_checksum)
+target_link_libraries(weir_wire PUBLIC weir_raft weir_client_codec weir_checksum PRIVATE ${WEIR_ZSTD})
 weir_use_headers(standard weir_wire)

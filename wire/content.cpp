@@ -7,6 +7,7 @@
 
 #include "values/trim.hpp"
 #include "wire/event.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::wire {
 namespace {
@@ -80,6 +81,12 @@ Hash128 normal_content_digest(const EventView& event) {
     }
   }
   return content_digest(normal);
+}
+
+Hash128 normal_content_digest(const PublishView& entry, std::uint32_t ordinal) {
+  if (const auto carried = entry.carried_digest(ordinal)) { return *carried; }
+  return normal_content_digest(
+      {.key = entry.key(ordinal), .content_type = entry.content_type(ordinal), .body = entry.body(ordinal)});
 }
 
 }  // namespace weir::wire

@@ -11,6 +11,34 @@ namespace {
 /// may hold any number of claims, so its size limits them. If it has more tables than fit, some of them are shared.
 constexpr std::size_t kClaimBytesMin = 4 + 12 + 8 + 8;
 
+[[nodiscard]] auto encode_replaced(flatbuffers::FlatBufferBuilder& builder, const std::vector<ReplacedId>& ids) {
+  std::vector<flatbuffers::Offset<fbs::ReplacedId>> rows;
+  rows.reserve(ids.size());
+  for (const ReplacedId& id : ids) {
+    const auto topic = builder.CreateString(id.topic);
+    const auto name = builder.CreateString(id.name.data(), id.name.size());
+    rows.push_back(fbs::CreateReplacedId(builder, topic, name, id.hash.high, id.hash.low, id.content.high,
+                                         id.content.low, id.due_ms));
+  }
+  return builder.CreateVector(rows);
+}
+
+void decode_replaced(const fbs::DedupEntry& table, Rules& rules, std::vector<ReplacedId>& ids) {
+  for (const auto* row : *table.replaced()) {
+    const auto topic = text_of(row->topic());
+    const auto name = text_of(row->name());
+    rules.that(!topic.empty() && topic.size() <= kTopicBytesMax, "topic: 1 to 255 bytes");
+    rules.that(name.size() == sizeof(ReplacedId::Name), "name: 16 bytes");
+    rules.number(row->due_ms(), "due time: below 2^62");
+    if (!rules.hold()) { return; }
+    ids.push_back({.topic = std::string(topic),
+                   .hash = {.high = row->hash_high(), .low = row->hash_low()},
+                   .content = {.high = row->content_high(), .low = row->content_low()},
+                   .due_ms = row->due_ms()});
+    name.copy(ids.back().name.data(), name.size());
+  }
+}
+
 }  // namespace
 
 raft::Bytes encode(const DedupEntry& entry) {
@@ -26,7 +54,8 @@ raft::Bytes encode(const DedupEntry& entry) {
                                       static_cast<fbs::ClaimAction>(claim.action)));
   }
   const auto numbers = entry.numbers.empty() ? 0 : builder.CreateVector(entry.numbers);
-  builder.Finish(fbs::CreateDedupEntry(builder, entry.time_ms, builder.CreateVector(claims), numbers));
+  const auto replaced = entry.replaced.empty() ? 0 : encode_replaced(builder, entry.replaced);
+  builder.Finish(fbs::CreateDedupEntry(builder, entry.time_ms, builder.CreateVector(claims), numbers, replaced));
   return release(builder);
 }
 
@@ -41,8 +70,9 @@ std::expected<DedupEntry, Error> decode_dedup(const raft::Bytes& data) {
   Rules rules("DEDUP entry");
   rules.that(table->time_ms().has_value(), "time: present");
   rules.number(table->time_ms().value_or(0), "time: below 2^62");
-  rules.that(table->claims()->size() > 0, "claims: at least one");
   DedupEntry entry;
+  if (table->replaced() != nullptr) { decode_replaced(*table, rules, entry.replaced); }
+  rules.that((table->claims()->size() > 0) == entry.replaced.empty(), "claims: at least one, or else replaced ids");
   entry.time_ms = table->time_ms().value_or(0);
   entry.claims.reserve(table->claims()->size());
   std::size_t bytes_copied = 0;

@@ -1,6 +1,7 @@
 // DEDUP entries of the log, and their codec (wire/entry.fbs). Values only; any thread.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -9,6 +10,7 @@
 
 #include "raft/entry.hpp"
 #include "wire/error.hpp"
+#include "wire/event.hpp"
 #include "wire/level.hpp"
 
 namespace weir::wire {
@@ -41,10 +43,22 @@ struct IdClaim {
     return owner.empty() && lease_ms == 0 ? Level::first : Level::owned_ids;
   }
 };
+/// From Level::lasting_ids on: the id of a delayed event that was replaced or removed. Only a leader proposes it.
+struct ReplacedId {
+  using Name = std::array<char, 16>;
+
+  std::string topic;
+  Hash128 hash;     ///< id_hash
+  Name name = {};   ///< the cryptographic digest of topic, source and id that packs have
+  Hash128 content;  ///< normal_content_digest
+  std::uint64_t due_ms = 0;
+  friend bool operator==(const ReplacedId&, const ReplacedId&) = default;
+};
 struct DedupEntry {
   std::uint64_t time_ms = 0;
   std::vector<IdClaim> claims;           ///< each a request of its own
   std::vector<std::uint64_t> numbers{};  ///< as in merge(): one per claim, or none
+  std::vector<ReplacedId> replaced{};    ///< in place of claims
   friend bool operator==(const DedupEntry&, const DedupEntry&) = default;
 };
 [[nodiscard]] raft::Bytes encode(const DedupEntry& entry);

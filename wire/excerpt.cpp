@@ -1,6 +1,7 @@
 // Makes entries from others column by column, without decoding each event.
 #include <algorithm>
 #include <array>
+#include <string>
 
 #include "raft/check.hpp"
 #include "wire/dictionary.hpp"
@@ -25,6 +26,15 @@ enum class IfEmpty : std::uint8_t { leave_out, keep };
 /// Owns the numbers that the columns of an excerpt view.
 class Cutter {
  public:
+  [[nodiscard]] BlobColumn bodies(const PublishView& entry, Cut cut) {
+    const BodyColumn& column = entry.columns().body;
+    const auto ends = lowered(cut.of(column.ends), column.begin(cut.first));
+    if (!entry.has_frames()) { return {ends, entry.bodies(cut.first, cut.end - cut.first)}; }
+    bodies_.reserve(ends.back());
+    for (std::uint32_t ordinal = cut.first; ordinal < cut.end; ++ordinal) { bodies_ += entry.body(ordinal); }
+    return {ends, bodies_};
+  }
+
   [[nodiscard]] BlobColumn blob(const BlobColumn& column, Cut cut, IfEmpty if_empty = IfEmpty::leave_out) {
     if (!column.present() || cut.first == cut.end) { return {}; }
     const std::uint32_t begin = cut.first == 0 ? 0 : column.ends[cut.first - 1];
@@ -52,6 +62,7 @@ class Cutter {
 
  private:
   std::vector<std::vector<std::uint32_t>> owned_;  ///< their elements stay in place when this one grows
+  std::string bodies_;
 };
 
 }  // namespace
@@ -68,7 +79,7 @@ raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t
   Cutter cutter;
   PublishColumns part;
   part.request_end = request_end;
-  part.body = cutter.blob(all.body, events, IfEmpty::keep);
+  part.body = cutter.bodies(entry, events);
   part.topic = cutter.names(all.topic, events);
   part.id = cutter.blob(all.id, events);
   part.source = cutter.blob(all.source, events);

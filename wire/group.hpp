@@ -130,6 +130,13 @@ struct GroupChange {
   Want want = {};
   // --- from Level::dated_losses on
   KnownLosses known_losses = {};  ///< for GroupStart::position: those of the cursor, if they are dated
+  // --- from Level::declarations on
+  bool start_if_new = false;  ///< for put: `start` counts only if the group is created
+  /// For put, claim and queue: the change is refused unless the group's patterns have this digest; 0 = any.
+  std::uint64_t planned_for = 0;
+  /// For put with `planned_for`: the topics that it adds have no retained event up to here. It is refused if the group
+  /// has passed a later one.
+  Position clear_to = {};
   friend bool operator==(const GroupChange&, const GroupChange&) = default;
 
   [[nodiscard]] bool resolves() const { return action >= GroupAction::retry; }
@@ -137,6 +144,7 @@ struct GroupChange {
   [[nodiscard]] Level level() const {
     // Below Level::dispatch, a want is not forwarded.
     if (action == GroupAction::want) { return Level::first; }
+    if (start_if_new || planned_for != 0) { return Level::declarations; }
     if (resolves()) { return Level::many_groups; }
     if (known_losses != KnownLosses{}) { return Level::dated_losses; }
     if (order || !parts.empty() || claim_id != 0) { return Level::dispatch; }

@@ -71,6 +71,10 @@ void check_action(const GroupChange& change, Rules& rules) {
   rules.that(known == KnownLosses{} ||
                  (change.start == GroupStart::position && known.to > change.to && known.as_of != raft::Index{}),
              "known losses: dated, and behind the position of a start");
+  const bool puts = change.action == GroupAction::put;
+  rules.that(!change.start_if_new || (puts && change.start != GroupStart::keep), "start if new: of put with a start");
+  rules.that(change.planned_for == 0 || puts || claims || queues, "planned for: of put, a claim or queue");
+  rules.that(change.clear_to == Position{} || (puts && change.planned_for != 0), "clear to: of a planned put");
   check_lease(change, rules);
   check_dispatch(change, rules);
 }
@@ -104,6 +108,9 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
   change.claim_id = table.claim_id();
   change.want = {.events_max = table.events_max(), .bytes_max = table.bytes_max(), .wait_ms = table.wait_ms()};
   change.known_losses = {.to = Position{table.known_to()}, .as_of = raft::Index{table.known_as_of()}};
+  change.start_if_new = table.start_if_new();
+  change.planned_for = table.planned_for();
+  change.clear_to = Position{table.clear_to()};
   const auto reason = text_of(table.reason());
   rules.that(reason.size() <= kNackReasonBytesMax, "reason: at most 128 bytes");
   rules.that(change.kind <= ClaimKind::dead, "kind: a known one");
@@ -113,7 +120,7 @@ GroupChange decode_change(const fbs::GroupChange& table, Rules& rules) {
     if (rules.hold()) { change.patterns.emplace_back(pattern); }
   }
   for (const auto number : {table.from(), table.to(), table.time_ms(), table.lease_ms(), table.lease(),
-                            table.delay_ms(), table.known_to(), table.known_as_of()}) {
+                            table.delay_ms(), table.known_to(), table.known_as_of(), table.clear_to()}) {
     rules.number(number, "numbers: below 2^62");
   }
   check_action(change, rules);
@@ -148,7 +155,7 @@ raft::Bytes encode(const GroupEntry& entry) {
         change.dead_letters ? change.dead_letters->max_deliveries : 0, dead_letter,
         change.delivered == Delivered::uncounted, order, change.order ? change.order->lanes : 0, parts, change.claim_id,
         change.want.events_max, change.want.bytes_max, change.want.wait_ms, change.known_losses.to.value,
-        change.known_losses.as_of.value));
+        change.known_losses.as_of.value, change.start_if_new, change.planned_for, change.clear_to.value));
   }
   builder.Finish(fbs::CreateGroupEntry(builder, entry.time_ms, builder.CreateVector(changes)));
   return release(builder);

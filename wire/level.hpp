@@ -76,6 +76,13 @@ enum class Level : std::uint16_t {
   dedup_rule = 8,          ///< a batch's key has a scope and a window; `forever` is the longest duration
   guarded_omissions = 9,   ///< TopicChange::omitted
   dated_lead = 9,          ///< TimeNote::is_ahead
+  saved_state_13 = 9,      ///< the saved state has version 13
+  span_packs = 9,          ///< packs have version 2
+  framed_events = 9,       ///< a PUBLISH entry may carry its bodies in compressed frames
+  lasting_ids = 9,         ///< ids, claims and batch keys last for their topic's window, whatever carried them
+  declarations = 9,        ///< groups and tokens are declared again and changed, and no declaration seeks
+  selected_removals = 9,   ///< a removal takes the filters of a read, and reaches weir's own copies
+  retractions = 9,         ///< streams can follow removals
 };
 
 /// The lowest level at which a node serves, proposes and saves checkpoints. Below it, a node only replays the log, by

@@ -66,6 +66,7 @@ enum class ClaimState : std::uint8_t {
   // --- from Level::schedule on: of a delayed event, which is due at the time of `original`
   scheduled = 6,
   cancelled = 7,
+  replaced = 8,  ///< from Level::lasting_ids on: it will not be delivered, and its retry is a duplicate
 };
 struct Claimed {
   ClaimState state = ClaimState::claimed_now;

@@ -77,6 +77,7 @@ struct OutcomeEncoder {
     table.add_bytes(changed.bytes);
     table.add_next_offset(changed.next_offset.value);
     table.add_first_offset(changed.first_offset.value);
+    table.add_copy_count(changed.copy_count);
     table.add_removed_count(changed.removed_count);
     table.add_keep(keep);
     table.add_id_from(id_from);
@@ -136,7 +137,7 @@ Published decode_outcome(const fbs::Published& table, Rules& rules) {
 
 Claimed decode_outcome(const fbs::Claimed& table, Rules& rules) {
   const auto owner = text_of(table.owner());
-  rules.that(table.state() >= fbs::ClaimState::claimed_now && table.state() <= fbs::ClaimState::cancelled,
+  rules.that(table.state() >= fbs::ClaimState::claimed_now && table.state() <= fbs::ClaimState::replaced,
              "state: a known one");
   rules.that(owner.size() <= kOwnerBytesMax, "owner: at most 128 bytes");
   rules.number(table.expires_ms(), "expires: below 2^62");
@@ -199,7 +200,8 @@ TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {
                       .flags = table.flags()},
           .partitions = table.partitions(),
           .is_closed = table.closed(),
-          .removed_count = table.removed_count()};
+          .removed_count = table.removed_count(),
+          .copy_count = table.copy_count()};
 }
 
 std::optional<HandedOut> decode_handed_out(const fbs::GroupChanged& table, Rules& rules) {
@@ -236,7 +238,7 @@ GroupChanged decode_outcome(const fbs::GroupChanged& table, Rules& rules) {
 }
 
 TokenChanged decode_outcome(const fbs::TokenChanged& table, Rules& rules) {
-  rules.that(table.what() >= fbs::TokenWhat::created && table.what() <= fbs::TokenWhat::removed, "what: a known one");
+  rules.that(table.what() >= fbs::TokenWhat::created && table.what() <= fbs::TokenWhat::changed, "what: a known one");
   return {.what = static_cast<TokenWhat>(table.what())};
 }
 
@@ -252,8 +254,9 @@ KafkaChanged decode_outcome(const fbs::KafkaChanged& table, Rules& rules) {
 EncodedFrame encode_reply(const ForwardReply& reply) {
   FlatBufferBuilder builder;
   const Encoded outcome = std::visit(OutcomeEncoder{builder}, reply.outcome);
-  builder.FinishSizePrefixed(
-      fbs::CreateForwardReply(builder, reply.number, reply.boot_nonce, outcome.type, outcome.offset), kFrameIdentifier);
+  builder.FinishSizePrefixed(fbs::CreateForwardReply(builder, reply.number, reply.boot_nonce, outcome.type,
+                                                     outcome.offset, reply.applied.value),
+                             kFrameIdentifier);
   return seal(FrameType::forward_reply, finished(builder), {});
 }
 
@@ -261,7 +264,7 @@ std::expected<ForwardReply, Error> decode_reply(const Payload& payload) {
   const auto* table = verified_prefixed<fbs::ForwardReply>(payload.table(), kFrameIdentifier, kOutcomeLimits);
   if (table == nullptr) { return malformed("ForwardReply: not a FlatBuffer of this schema"); }
   Rules rules("ForwardReply");
-  ForwardReply reply{table->number(), table->boot_nonce(), {}};
+  ForwardReply reply{table->number(), table->boot_nonce(), {}, raft::Index{table->applied()}};
   switch (table->outcome_type()) {
     case fbs::Outcome::Published:
       reply.outcome = decode_outcome(*table->outcome_as_Published(), rules);

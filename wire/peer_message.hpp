@@ -102,6 +102,7 @@ struct ForwardReply {
   std::uint64_t number = 0;
   std::uint64_t boot_nonce = 0;  ///< the forwarder's, as in the request
   Outcome outcome;
+  raft::Index applied = {};  ///< by the sender, so the outcome rests on no later entry; 0 = it does not say
   friend bool operator==(const ForwardReply&, const ForwardReply&) = default;
 };
 

@@ -3,8 +3,10 @@
 // slow down. Values only: no thread rule.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -29,6 +31,44 @@ struct BlobColumn {
   }
 };
 
+/// The bodies of the events [first, end), back to back in one zstd frame.
+struct BodyFrame {
+  std::uint32_t first = 0;
+  std::uint32_t end = 0;
+  std::uint32_t plain_bytes = 0;
+  std::string_view bytes;
+};
+
+/// The sizes of bodies, and how they are stored. Some may be in frames, so only PublishView::body() reads them.
+struct BodyColumn {
+  BodyColumn() = default;
+  BodyColumn(BlobColumn plain) : ends(plain.ends), unframed(plain.blob) {}
+
+  std::span<const std::uint32_t> ends;  ///< as if no body were in a frame
+  std::string_view unframed;
+  std::span<const std::uint32_t> frame_first_event;
+  std::span<const std::uint32_t> frame_end_event;
+  BlobColumn frames;
+
+  /// The size of all bodies before this one. `n` may be the number of events.
+  [[nodiscard]] std::uint32_t begin(std::uint32_t n) const { return n == 0 ? 0 : ends[n - 1]; }
+  [[nodiscard]] std::uint32_t size(std::uint32_t n) const { return ends[n] - begin(n); }
+  [[nodiscard]] std::uint32_t plain_bytes() const { return ends.empty() ? 0 : ends.back(); }
+  [[nodiscard]] std::uint32_t framed_bytes() const {
+    return plain_bytes() - static_cast<std::uint32_t>(unframed.size());
+  }
+  [[nodiscard]] std::uint32_t frame_count() const { return static_cast<std::uint32_t>(frame_first_event.size()); }
+  [[nodiscard]] BodyFrame frame(std::uint32_t number) const {
+    const std::uint32_t first = frame_first_event[number];
+    const std::uint32_t end = frame_end_event[number];
+    return {.first = first, .end = end, .plain_bytes = begin(end) - begin(first), .bytes = frames.at(number)};
+  }
+  /// The number of the frame that has this event, or else of the next frame; frame_count() if none follows.
+  [[nodiscard]] std::uint32_t frame_from(std::uint32_t ordinal) const {
+    return static_cast<std::uint32_t>(std::ranges::upper_bound(frame_end_event, ordinal) - frame_end_event.begin());
+  }
+};
+
 /// Numbers of names in a dictionary. No numbers: every number is 0.
 struct NameColumn {
   std::vector<std::string_view> names;
@@ -46,7 +86,9 @@ struct PublishColumns {
   BlobColumn request_id;
   std::span<const std::uint64_t> request_number;  ///< only read from entries; write_publish() takes its own as argument
 
-  BlobColumn body;
+  BodyColumn body;
+  BlobColumn digest;  ///< of kDigestBytes, or empty
+  static constexpr std::size_t kDigestBytes = 16;
   NameColumn topic;
   BlobColumn id;
   BlobColumn source;
@@ -88,6 +130,7 @@ struct PublishColumns {
   [[nodiscard]] std::uint32_t event_count() const { return static_cast<std::uint32_t>(body.ends.size()); }
   [[nodiscard]] std::uint32_t request_count() const { return static_cast<std::uint32_t>(request_end.size()); }
   [[nodiscard]] std::uint32_t header_count() const { return static_cast<std::uint32_t>(header_event.size()); }
+  [[nodiscard]] std::uint32_t frame_count() const { return body.frame_count(); }
   /// See kHeaderNameBytesMax.
   [[nodiscard]] std::size_t header_name_bytes() const {
     std::size_t bytes = 0;
@@ -112,11 +155,14 @@ struct BrokenRule {
 [[nodiscard]] raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uint64_t time_ms,
                                         std::span<const std::uint64_t> request_numbers = {});
 
+class FramedBodies;
+
 /// The data that copies of a PublishView share.
 struct PublishView::State {
   raft::Bytes data;
   std::uint64_t time_ms = 0;
   PublishColumns columns;
+  std::shared_ptr<const FramedBodies> framed = nullptr;  ///< null: there are no frames
 };
 
 }  // namespace weir::wire

@@ -4,6 +4,8 @@
 // A publish request and a PUBLISH entry have the same format: a request is an entry that holds one request. The node
 // that gets it from the client builds it, and it is forwarded unchanged. The leader stamps log time into it and, if
 // several requests wait, merges them.
+//
+// Between brokers, bodies may be in compressed frames (wire/framer.hpp). A view reads them all the same.
 #pragma once
 
 #include <cstddef>
@@ -91,14 +93,20 @@ struct RequestView {
 
 struct PublishColumns;
 
+/// False unless the frame fills `out` exactly. It is passed in, so that clients need no zstd.
+using DecompressFrame = bool (*)(std::string_view frame, std::span<char> out);
+
 /// A verified PUBLISH entry or request, read in place. Keeps its bytes alive; copies share them. Ordinals and request
 /// numbers must be in range.
 class PublishView {
  public:
   /// Runs the FlatBuffers verifier (depth and table limits) and every rule of the format: columns of equal length, ends
   /// ascending and inside their blobs, topic and content type numbers in range, requests that add up to all events.
-  /// Nothing is read before that. Bytes that are not at an address divisible by 8 are copied first.
+  /// Nothing is read before that. Bytes that are not at an address divisible by 8 are copied first. Frames and digests
+  /// are refused, as nobody could trust those of a client.
   [[nodiscard]] static std::expected<PublishView, Error> verify(raft::Bytes data);
+  /// The same for what a broker has written, which may have frames and digests. Nothing is decompressed yet.
+  [[nodiscard]] static std::expected<PublishView, Error> verify_framed(raft::Bytes data);
 
   /// Log time, ms since 1970; 0 in a request that no leader has stamped.
   [[nodiscard]] std::uint64_t time_ms() const;
@@ -109,7 +117,7 @@ class PublishView {
   /// The request that this event belongs to.
   [[nodiscard]] std::uint32_t request_of(std::uint32_t ordinal) const;
   [[nodiscard]] std::uint32_t event_count() const;
-  /// The event with this ordinal. Headers are decoded; everything else is a view.
+  /// The event with this ordinal. Headers are decoded; everything else is a view. It costs what body() does.
   [[nodiscard]] EventView event(std::uint32_t ordinal) const;
   /// The same over an earlier event, whose memory for headers is used again.
   void read_event(std::uint32_t ordinal, EventView& event) const;
@@ -117,6 +125,11 @@ class PublishView {
   [[nodiscard]] std::uint32_t topic_number(std::uint32_t ordinal) const;
   /// Distinct names, in order of first appearance.
   [[nodiscard]] const std::vector<std::string_view>& topics() const;
+  [[nodiscard]] std::string_view topic(std::uint32_t ordinal) const;
+  [[nodiscard]] std::string_view content_type(std::uint32_t ordinal) const;
+  [[nodiscard]] bool is_tombstone(std::uint32_t ordinal) const;
+  /// See EventView::may_differ.
+  [[nodiscard]] bool may_differ(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view id(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view source(std::uint32_t ordinal) const;
   [[nodiscard]] std::string_view key(std::uint32_t ordinal) const;
@@ -131,6 +144,17 @@ class PublishView {
   /// The value of this mark; nothing if the event does not have it.
   [[nodiscard]] std::optional<std::string_view> mark(std::uint32_t ordinal, std::string_view name) const;
   [[nodiscard]] std::size_t body_size(std::uint32_t ordinal) const;
+  /// The first read of a body that is not empty decompresses its frame, if it has one. The result lives as long as the
+  /// view or a copy of it. A frame that cannot be decompressed is a broken invariant.
+  [[nodiscard]] std::string_view body(std::uint32_t ordinal) const { return bodies(ordinal, 1); }
+  /// The same for consecutive events, back to back. Requires that one frame has them all, or that none is in a frame.
+  [[nodiscard]] std::string_view bodies(std::uint32_t first, std::uint32_t count) const;
+  /// Decompresses this frame now. False: it is not the frame that the entry describes.
+  [[nodiscard]] bool decompress(std::uint32_t frame) const;
+  [[nodiscard]] bool is_decompressed(std::uint32_t frame) const;
+  [[nodiscard]] bool has_frames() const;
+  /// The normal_content_digest() that came with the event, so that apply and packing need not decompress it.
+  [[nodiscard]] std::optional<Hash128> carried_digest(std::uint32_t ordinal) const;
   /// See values::HeaderSize.
   [[nodiscard]] std::size_t counted_header_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
@@ -143,6 +167,8 @@ class PublishView {
   /// Requests with an Idempotency-Key or with commits of groups form BATCH entries; all others form PUBLISH entries.
   [[nodiscard]] bool is_batch() const;
   [[nodiscard]] const raft::Bytes& bytes() const;
+  /// The size of bytes() if its frames were replaced by their bodies. All limits count this.
+  [[nodiscard]] std::size_t plain_bytes() const;
   /// See wire/publish_columns.hpp. They break no rule.
   [[nodiscard]] const PublishColumns& columns() const;
   /// The most bytes that this request adds to a merged entry. Columns are all or nothing: one event with a key gives
@@ -158,6 +184,10 @@ class PublishView {
   /// Requires an aligned FlatBuffer of this schema, with a time. Checks nothing.
   explicit PublishView(raft::Bytes data);
   struct State;
+  explicit PublishView(std::shared_ptr<const State> state);
+  /// Null refuses frames and digests.
+  [[nodiscard]] static std::expected<PublishView, Error> verify_with(raft::Bytes data,
+                                                                     DecompressFrame decompress_frame);
   std::shared_ptr<const State> state_;
 };
 
@@ -170,7 +200,7 @@ class PublishView {
                                 std::span<const std::uint64_t> numbers = {});
 
 /// An entry of one request with `count` consecutive events of another, and nothing else of it: the same bytes as if the
-/// events were added to a PublishBuilder one by one, without `may_differ`. Requires at least one event.
+/// events were added to a PublishBuilder one by one, without `may_differ`. So it has no frames. Requires an event.
 [[nodiscard]] raft::Bytes excerpt(const PublishView& entry, std::uint32_t first, std::uint32_t count,
                                   std::uint64_t time_ms);
 
@@ -182,6 +212,9 @@ class PublishView {
 
 /// The same request with this RequestView::principal. It may be too large.
 [[nodiscard]] raft::Bytes with_principal(const PublishView& request, std::uint64_t principal);
+
+/// The carried digest, or else the one that is computed from the event. Members must remember and pack only this one.
+[[nodiscard]] Hash128 normal_content_digest(const PublishView& entry, std::uint32_t ordinal);
 
 /// A number that differs for each request and each run of a node; never 0.
 [[nodiscard]] std::uint64_t request_number(std::uint64_t boot_nonce, std::uint64_t number);

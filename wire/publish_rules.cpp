@@ -1,8 +1,10 @@
 // Rules for a PUBLISH entry that the FlatBuffers verifier does not check.
 #include <algorithm>
 #include <array>
+#include <optional>
 
 #include "wire/dictionary.hpp"
+#include "wire/entry_limits.hpp"
 #include "wire/publish_columns.hpp"
 #include "wire/rules.hpp"
 
@@ -25,6 +27,37 @@ bool blob_holds(const BlobColumn& column) {
 bool optional_blob_holds(const BlobColumn& column, std::size_t rows) {
   if (!column.present()) { return column.blob.empty(); }
   return column.ends.size() == rows && blob_holds(column);
+}
+
+/// Requires ends that never fall. Returns the plain size of all frames, unless they break a rule.
+std::optional<std::uint32_t> bytes_in_frames(const BodyColumn& body) {
+  const std::size_t rows = body.frame_first_event.size();
+  if (body.frame_end_event.size() != rows || body.frames.ends.size() != rows ||
+      !optional_blob_holds(body.frames, rows) || (rows > 0 && body.plain_bytes() > kMergedBytesMax)) {
+    return std::nullopt;
+  }
+  std::uint32_t bytes = 0;
+  std::uint32_t passed = 0;
+  for (std::uint32_t number = 0; number < rows; ++number) {
+    const std::uint32_t first = body.frame_first_event[number];
+    const std::uint32_t end = body.frame_end_event[number];
+    if (first < passed || end <= first || end > body.ends.size()) { return std::nullopt; }
+    const BodyFrame frame = body.frame(number);
+    if (frame.plain_bytes == 0 || frame.bytes.empty()) { return std::nullopt; }
+    bytes += frame.plain_bytes;
+    passed = end;
+  }
+  return bytes;
+}
+
+bool digests_hold(const BlobColumn& digest, std::size_t rows) {
+  if (!optional_blob_holds(digest, rows)) { return false; }
+  std::uint32_t begin = 0;
+  for (const auto end : digest.ends) {
+    if (end != begin && end - begin != PublishColumns::kDigestBytes) { return false; }
+    begin = end;
+  }
+  return true;
 }
 
 /// Whether every number is in range, every name is used, and names are in order of first use: a number that is higher
@@ -141,7 +174,12 @@ bool principals_hold(const PublishColumns& columns) {
 BrokenRule broken_rule(const PublishColumns& columns) {
   const std::size_t events = columns.event_count();
   if (events == 0) { return {"an entry has at least one event"}; }
-  if (!blob_holds(columns.body)) { return {"ends of bodies never fall, and the last is the size of all"}; }
+  constexpr const char* kEndsOfBodies = "ends of bodies never fall, and the last is the size of all";
+  if (!ascending(columns.body.ends)) { return {kEndsOfBodies}; }
+  const auto framed_bytes = bytes_in_frames(columns.body);
+  if (!framed_bytes) { return {"frames: each has bodies of its own, in the order of events, and 16 MiB hold all"}; }
+  if (columns.body.plain_bytes() != *framed_bytes + columns.body.unframed.size()) { return {kEndsOfBodies}; }
+  if (!digests_hold(columns.digest, events)) { return {"digests: 16 bytes or none per event, or no column"}; }
   if (!requests_hold(columns)) { return {"every request has events, and together they have all"}; }
   if (columns.topic.names.empty() || columns.topic.names.size() > events) { return {"every topic has an event"}; }
   if (!sized(columns.topic.names, 1, kTopicBytesMax)) { return {"a topic's name has 1 to 255 bytes"}; }

@@ -2,10 +2,12 @@
 
 #include "values/event_marks.hpp"
 #include "values/header_size.hpp"
+#include "values/little_endian.hpp"
 #include "values/stored_header.hpp"
 #include "wire/entry_generated.h"
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
+#include "wire/framed_bodies.hpp"
 #include "wire/publish_columns.hpp"
 #include "wire/rules.hpp"
 
@@ -17,7 +19,11 @@ PublishColumns columns_of(const fbs::PublishEntry& entry) {
   columns.request_end = elements(entry.request_end());
   columns.request_id = {elements(entry.request_id_end()), blob_of(entry.request_id())};
   columns.request_number = elements(entry.request_number());
-  columns.body = {elements(entry.body_end()), blob_of(entry.body())};
+  columns.body = BlobColumn{elements(entry.body_end()), blob_of(entry.body())};
+  columns.body.frame_first_event = elements(entry.frame_first_event());
+  columns.body.frame_end_event = elements(entry.frame_end_event());
+  columns.body.frames = {elements(entry.frame_end()), blob_of(entry.frame())};
+  columns.digest = {elements(entry.digest_end()), blob_of(entry.digest())};
   columns.topic = {texts_of(entry.topics()), elements(entry.topic())};
   columns.id = {elements(entry.id_end()), blob_of(entry.id())};
   columns.source = {elements(entry.source_end()), blob_of(entry.source())};
@@ -78,7 +84,13 @@ PublishView::PublishView(raft::Bytes data) {
   state_ = std::make_shared<const State>(State{std::move(data), entry.time_ms().value_or(0), columns_of(entry)});
 }
 
+PublishView::PublishView(std::shared_ptr<const State> state) : state_(std::move(state)) {}
+
 std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
+  return verify_with(std::move(data), nullptr);
+}
+
+std::expected<PublishView, Error> PublishView::verify_with(raft::Bytes data, DecompressFrame decompress_frame) {
   if (data.size() > kMergedBytesMax) {
     return std::unexpected(Error{Errc::too_large, "PUBLISH entry: " + std::to_string(data.size()) + " bytes"});
   }
@@ -94,11 +106,18 @@ std::expected<PublishView, Error> PublishView::verify(raft::Bytes data) {
       return malformed("PUBLISH entry: expectations, commits, takes, producers or request numbers are not aligned");
     }
   }
-  PublishView view(std::move(data));
-  if (const BrokenRule rule = broken_rule(view.columns()); rule.text != nullptr) {
+  auto state = std::make_shared<State>(State{std::move(data), *entry->time_ms(), columns_of(*entry)});
+  const PublishColumns& columns = state->columns;
+  if (decompress_frame == nullptr && (columns.frame_count() > 0 || columns.digest.present())) {
+    return malformed("PUBLISH entry: frames and digests are for brokers, not for clients");
+  }
+  if (const BrokenRule rule = broken_rule(columns); rule.text != nullptr) {
     return std::unexpected(Error{Errc::malformed, std::string("PUBLISH entry: ") + rule.text, rule.reason});
   }
-  return view;
+  if (columns.frame_count() > 0) {
+    state->framed = std::make_shared<const FramedBodies>(columns.body, decompress_frame);
+  }
+  return PublishView(std::shared_ptr<const State>(std::move(state)));
 }
 
 std::uint64_t PublishView::time_ms() const {
@@ -116,6 +135,18 @@ const std::vector<std::string_view>& PublishView::topics() const {
 std::uint32_t PublishView::topic_number(std::uint32_t ordinal) const {
   return state_->columns.topic.number(ordinal);
 }
+std::string_view PublishView::topic(std::uint32_t ordinal) const {
+  return state_->columns.topic.at(ordinal);
+}
+std::string_view PublishView::content_type(std::uint32_t ordinal) const {
+  return state_->columns.content_type.at(ordinal);
+}
+bool PublishView::is_tombstone(std::uint32_t ordinal) const {
+  return body_size(ordinal) == 0 && wire::is_tombstone(content_type(ordinal), {});
+}
+bool PublishView::may_differ(std::uint32_t ordinal) const {
+  return std::ranges::binary_search(state_->columns.differing_event, ordinal);
+}
 std::string_view PublishView::id(std::uint32_t ordinal) const {
   return state_->columns.id.at(ordinal);
 }
@@ -126,13 +157,40 @@ std::string_view PublishView::key(std::uint32_t ordinal) const {
   return state_->columns.key.at(ordinal);
 }
 std::size_t PublishView::body_size(std::uint32_t ordinal) const {
-  return state_->columns.body.at(ordinal).size();
+  return state_->columns.body.size(ordinal);
 }
 const raft::Bytes& PublishView::bytes() const {
   return state_->data;
 }
 const PublishColumns& PublishView::columns() const {
   return state_->columns;
+}
+
+std::string_view PublishView::bodies(std::uint32_t first, std::uint32_t count) const {
+  if (has_frames()) { return state_->framed->bodies(first, count); }
+  const BodyColumn& column = state_->columns.body;
+  return column.unframed.substr(column.begin(first), column.begin(first + count) - column.begin(first));
+}
+bool PublishView::decompress(std::uint32_t frame) const {
+  return state_->framed->decompress(frame);
+}
+bool PublishView::is_decompressed(std::uint32_t frame) const {
+  return state_->framed->is_decompressed(frame);
+}
+bool PublishView::has_frames() const {
+  return state_->framed != nullptr;
+}
+
+std::optional<Hash128> PublishView::carried_digest(std::uint32_t ordinal) const {
+  std::string_view bytes = state_->columns.digest.at(ordinal);
+  if (bytes.empty()) { return std::nullopt; }
+  const auto high = little_endian::take<std::uint64_t>(bytes);
+  return Hash128{.high = high, .low = little_endian::take<std::uint64_t>(bytes)};
+}
+
+std::size_t PublishView::plain_bytes() const {
+  const BodyColumn& column = state_->columns.body;
+  return state_->data.size() - column.frames.blob.size() + column.framed_bytes();
 }
 
 std::size_t PublishView::merged_bytes_max() const {
@@ -255,8 +313,8 @@ void PublishView::read_event(std::uint32_t ordinal, EventView& event) const {
   event.source = columns.source.at(ordinal);
   event.key = columns.key.at(ordinal);
   event.content_type = columns.content_type.at(ordinal);
-  event.body = columns.body.at(ordinal);
-  event.may_differ = std::ranges::binary_search(columns.differing_event, ordinal);
+  event.body = body(ordinal);
+  event.may_differ = may_differ(ordinal);
 }
 
 bool PublishView::is_batch() const {

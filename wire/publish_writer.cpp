@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <functional>
 
 #include "wire/dictionary.hpp"
 #include "wire/entry_generated.h"
@@ -16,12 +17,12 @@ using flatbuffers::Vector;
 using Parts = std::span<const PublishColumns* const>;
 using RowCount = std::uint32_t (PublishColumns::*)() const;
 
-/// The vtable, the table, the root, and the length and padding of 41 vectors.
-constexpr std::size_t kFixedBytesMax = 768;
+/// The vtable, the table, the root, and the length and padding of 46 vectors.
+constexpr std::size_t kFixedBytesMax = 864;
 /// Length, terminator and padding of a string, and the offset to it.
 constexpr std::size_t kStringBytesMax = 4 + 4 + 4;
-/// One u32 each for body, topic, id, source, key and content type, if all columns are needed.
-constexpr std::size_t kEventBytesMaxInColumns = 6 * sizeof(std::uint32_t);
+/// One u32 each for body, digest, topic, id, source, key and content type, if all columns are needed.
+constexpr std::size_t kEventBytesMaxInColumns = 7 * sizeof(std::uint32_t);
 
 std::size_t bytes_of(const std::vector<std::string_view>& names) {
   std::size_t bytes = 0;
@@ -29,10 +30,14 @@ std::size_t bytes_of(const std::vector<std::string_view>& names) {
   return bytes;
 }
 
+std::size_t bytes_of(const BodyColumn& body) {
+  return body.unframed.size() + body.frames.blob.size() + (body.frame_first_event.size() * 3 * sizeof(std::uint32_t));
+}
+
 std::size_t bytes_of(const PublishColumns& part) {
   return part.request_end.size() * (2 * sizeof(std::uint32_t) + sizeof(std::uint64_t)) + part.request_id.blob.size() +
-         part.event_count() * kEventBytesMaxInColumns + part.body.blob.size() + part.id.blob.size() +
-         part.source.blob.size() + part.key.blob.size() + bytes_of(part.topic.names) +
+         part.event_count() * kEventBytesMaxInColumns + bytes_of(part.body) + part.digest.blob.size() +
+         part.id.blob.size() + part.source.blob.size() + part.key.blob.size() + bytes_of(part.topic.names) +
          bytes_of(part.content_type.names) + kStringBytesMax + part.header_event.size() * 3 * sizeof(std::uint32_t) +
          bytes_of(part.header_name.names) + part.header_value.blob.size() +
          part.expectation_next.size() * (sizeof(std::uint32_t) + sizeof(std::uint64_t)) +
@@ -100,14 +105,17 @@ class Writer {
  public:
   explicit Writer(Parts parts) : parts_(parts), builder_(written_bytes_max(parts)) {}
 
-  BlobOffsets blob(BlobColumn PublishColumns::* column, RowCount rows) {
-    if (std::ranges::none_of(parts_, [=](const auto* part) { return (part->*column).present(); })) { return {}; }
+  /// Here and below, `column` is a member of a part, or a function of it.
+  template <class Column>
+  BlobOffsets blob(Column column, RowCount rows) {
+    const auto is_present = [=](const PublishColumns* part) { return std::invoke(column, *part).present(); };
+    if (std::ranges::none_of(parts_, is_present)) { return {}; }
     std::size_t size = 0;
-    for (const auto* part : parts_) { size += (part->*column).blob.size(); }
+    for (const auto* part : parts_) { size += std::invoke(column, *part).blob.size(); }
     std::uint8_t* bytes = nullptr;
     const auto blob = unfilled_vector(builder_, size, bytes);
     for (const auto* part : parts_) {
-      const auto view = (part->*column).blob;
+      const auto view = std::invoke(column, *part).blob;
       if (!view.empty()) { std::memcpy(bytes, view.data(), view.size()); }
       bytes += view.size();
     }
@@ -134,16 +142,16 @@ class Writer {
   }
 
   /// A column of ordinals (of requests or events). From one part to the next, they rise by the part's `steps`.
-  flatbuffers::Offset<Vector<std::uint32_t>> ordinals(std::span<const std::uint32_t> PublishColumns::* column,
-                                                      RowCount steps) {
+  template <class Column>
+  flatbuffers::Offset<Vector<std::uint32_t>> ordinals(Column column, RowCount steps) {
     std::size_t rows = 0;
-    for (const auto* part : parts_) { rows += (part->*column).size(); }
+    for (const auto* part : parts_) { rows += std::invoke(column, *part).size(); }
     if (rows == 0) { return {}; }
     std::uint32_t* out = nullptr;
     const auto vector = unfilled_vector(builder_, rows, out);
     std::uint32_t base = 0;
     for (const auto* part : parts_) {
-      for (const auto ordinal : part->*column) { *out++ = base + ordinal; }
+      for (const auto ordinal : std::invoke(column, *part)) { *out++ = base + ordinal; }
       base += (part->*steps)();
     }
     return vector;
@@ -175,18 +183,19 @@ class Writer {
     return sum;
   }
 
-  flatbuffers::Offset<Vector<std::uint32_t>> ends(BlobColumn PublishColumns::* column, RowCount rows) {
+  template <class Column>
+  flatbuffers::Offset<Vector<std::uint32_t>> ends(Column column, RowCount rows) {
     std::uint32_t* out = nullptr;
     const auto vector = unfilled_vector(builder_, count(rows), out);
     std::uint32_t base = 0;
     for (const auto* part : parts_) {
-      const auto& values = part->*column;
+      const BlobColumn values = std::invoke(column, *part);
       if (values.present()) {
         for (const auto end : values.ends) { *out++ = base + end; }
+        base += values.ends.back();
       } else {
         out = std::fill_n(out, (part->*rows)(), base);
       }
-      base += static_cast<std::uint32_t>(values.blob.size());
     }
     return vector;
   }
@@ -221,7 +230,14 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
                           std::span<const std::uint64_t> request_numbers) {
   using Columns = PublishColumns;
   Writer writer(parts);
-  const auto body = writer.blob(&Columns::body, &Columns::event_count);
+  const auto unframed = [](const Columns& part) { return BlobColumn{part.body.ends, part.body.unframed}; };
+  const auto body = writer.blob(unframed, &Columns::event_count);
+  const auto frame = writer.blob([](const Columns& part) { return part.body.frames; }, &Columns::frame_count);
+  const auto frame_first_event =
+      writer.ordinals([](const Columns& part) { return part.body.frame_first_event; }, &Columns::event_count);
+  const auto frame_end_event =
+      writer.ordinals([](const Columns& part) { return part.body.frame_end_event; }, &Columns::event_count);
+  const auto digest = writer.blob(&Columns::digest, &Columns::event_count);
   const auto id = writer.blob(&Columns::id, &Columns::event_count);
   const auto source = writer.blob(&Columns::source, &Columns::event_count);
   const auto key = writer.blob(&Columns::key, &Columns::event_count);
@@ -260,7 +276,8 @@ raft::Bytes write_publish(std::span<const PublishColumns* const> parts, std::uin
       header_name.numbers, header_value.ends, header_value.blob, request_id.ends, request_id.blob, expectation_request,
       expectation_topics, expectation_next, commit_request, commit_groups, commit_lease, commit_position,
       request_number, take_event, take_position, differing_event, producer_request, producer_id, producer_sequence,
-      placed_event, following_request, copy_request, copy_terms, principal_request, principal));
+      placed_event, following_request, copy_request, copy_terms, principal_request, principal, frame_first_event,
+      frame_end_event, frame.ends, frame.blob, digest.ends, digest.blob));
   return release(builder);
 }
 

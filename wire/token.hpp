@@ -66,13 +66,15 @@ enum class TokenAction : std::uint8_t {
   revoke = 4,        ///< until `expires_ms`, refuses the subject's JWTs that were issued up to `asked_ms`
   ban = 5,           ///< the same for all of its JWTs
   lift = 6,          ///< ends both
+  /// From Level::declarations on: replaces the rights, rates and expiry of the token that has this name and digest.
+  replace = 7,
 };
 
 struct TokenChange {
   std::string name;
   TokenAction action = TokenAction::create;
-  TokenDigest digest{};          ///< for create and create_first
-  std::vector<Grant> grants{};   ///< for create and create_first
+  TokenDigest digest{};          ///< for create, create_first and replace
+  std::vector<Grant> grants{};   ///< likewise
   std::uint64_t expires_ms = 0;  ///< ms since 1970, by log time; 0 = never
   bool in_url = false;           ///< it is accepted as `?access_token=`
   PublishRate rate{};
@@ -80,11 +82,11 @@ struct TokenChange {
   std::uint64_t asked_ms = 0;  ///< of a revocation, by the cluster's time
   friend bool operator==(const TokenChange&, const TokenChange&) = default;
 
-  [[nodiscard]] bool is_revocation() const { return action >= TokenAction::revoke; }
+  [[nodiscard]] bool is_revocation() const { return action >= TokenAction::revoke && action <= TokenAction::lift; }
 };
 
 /// Numbers are on the wire: never re-used.
-enum class TokenWhat : std::uint8_t { created = 1, unchanged = 2, removed = 3 };
+enum class TokenWhat : std::uint8_t { created = 1, unchanged = 2, removed = 3, changed = 4 };
 
 struct TokenChanged {
   TokenWhat what = TokenWhat::created;

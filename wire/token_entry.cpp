@@ -66,9 +66,10 @@ TokenChange decode_change(const fbs::TokenChange& table, std::size_t& bytes_left
       change.grants.push_back(decode_grant(*grant, take(text_of(grant->pattern())), rules));
     }
   }
-  const bool creates = change.action == TokenAction::create || change.action == TokenAction::create_first;
+  const bool creates = change.action == TokenAction::create || change.action == TokenAction::create_first ||
+                       change.action == TokenAction::replace;
   const bool revokes = change.action == TokenAction::revoke || change.action == TokenAction::ban;
-  rules.that(change.action >= TokenAction::create && change.action <= TokenAction::lift, "action: a known one");
+  rules.that(change.action >= TokenAction::create && change.action <= TokenAction::replace, "action: a known one");
   rules.that(creates != (change.digest == TokenDigest{}), "digest: of a new token");
   rules.that(creates != change.grants.empty(), "grants: of a new token, at least one");
   rules.that(creates || revokes == (change.expires_ms != 0), "expiry: of a new token or a revocation");

@@ -11,7 +11,7 @@
 
 namespace weir::wire {
 
-/// TOKEN: tokens that are created or removed.
+/// TOKEN: tokens that are created, changed or removed.
 struct TokenEntry {
   std::uint64_t time_ms = 0;
   std::vector<TokenChange> changes;  ///< each a request of its own

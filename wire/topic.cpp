@@ -87,6 +87,7 @@ Level TopicChange::level() const {
   need(action == TopicAction::erase_key, Level::erased_keys);
   need(action == TopicAction::copy, Level::standby_copies);
   need(action == TopicAction::remove_events, Level::removed_events);
+  need(removal.has_details, Level::selected_removals);
   need(expected || must_exist, Level::topic_conditions);
   need(omitted.slots != 0, Level::guarded_omissions);
   return needed;

@@ -131,15 +131,34 @@ inline constexpr std::size_t kEventsPerRemovalMax = 1000;
 
 /// What a node has found for TopicAction::remove_events (docs/design/state.md#removing-events).
 struct EventRemoval {
+  /// Numbers are in the log: never re-used.
+  enum class Kind : std::uint8_t {
+    original = 0,
+    letter = 1,   ///< a dead letter, or a replayed one
+    delayed = 2,  ///< the position is that of its envelope
+  };
   struct Event {
     Position position;
     Offset offset;
     std::uint16_t partition = 0;
+    // --- only with `has_details`
+    std::uint32_t topic = 0;  ///< the TopicId of its whole topic
+    Kind kind = Kind::original;
+    bool is_replaced = false;        ///< it is not the latest event of its key, as a compacted topic requires
+    std::uint64_t timer_due_ms = 0;  ///< finds the timer of its time to live; 0 = it has none
+    Position heir = {};              ///< the earlier event of its key that takes the timer over; 0 = the timer ends
+    std::uint16_t heir_partition = 0;
+    std::uint64_t id_hash = 0;  ///< finds its id, if that is remembered forever
     friend bool operator==(const Event&, const Event&) = default;
   };
   std::vector<Event> events = {};  ///< ascending by position
-  bool checks_keys = false;        ///< none is the latest event of its key, as a compacted topic requires
-  std::uint64_t timer_due_ms = 0;  ///< finds the timer of the one that has a time to live; 0 = none has
+  // --- Without `has_details`, these stand for Event::is_replaced and Event::timer_due_ms of all events.
+  bool checks_keys = false;
+  std::uint64_t timer_due_ms = 0;
+  // --- from Level::selected_removals on
+  /// The events may be of any topics, and there may be none. TopicChange::topic only says which right was needed.
+  bool has_details = false;
+  std::optional<raft::Index> last_removal = {};  ///< it is refused if a later entry has removed events
   friend bool operator==(const EventRemoval&, const EventRemoval&) = default;
 };
 
@@ -218,6 +237,7 @@ struct TopicChanged {
   std::uint16_t partitions = 1;  ///< the offsets are those of the first
   bool is_closed = false;
   std::uint32_t removed_count = 0;  ///< of TopicAction::remove_events: the events that were not gone before
+  std::uint32_t copy_count = 0;     ///< likewise, of the other kinds than EventRemoval::Kind::original
   friend bool operator==(const TopicChanged&, const TopicChanged&) = default;
 };
 

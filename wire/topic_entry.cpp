@@ -79,7 +79,7 @@ std::vector<NamedBytes> decode_kafka_configs(const Strings* list, Rules& rules) 
 
 flatbuffers::Offset<flatbuffers::Vector<const fbs::RemovedEvent*>> encode_removed(
     flatbuffers::FlatBufferBuilder& builder, const EventRemoval& removal) {
-  if (removal.events.empty()) { return 0; }
+  if (removal.events.empty() && !removal.has_details) { return 0; }
   std::vector<fbs::RemovedEvent> structs;
   structs.reserve(removal.events.size());
   for (const auto& event : removal.events) {
@@ -88,13 +88,51 @@ flatbuffers::Offset<flatbuffers::Vector<const fbs::RemovedEvent*>> encode_remove
   return builder.CreateVectorOfStructs(structs);
 }
 
+flatbuffers::Offset<flatbuffers::Vector<const fbs::RemovedEventDetail*>> encode_removed_details(
+    flatbuffers::FlatBufferBuilder& builder, const EventRemoval& removal) {
+  if (!removal.has_details) { return 0; }
+  std::vector<fbs::RemovedEventDetail> structs;
+  structs.reserve(removal.events.size());
+  for (const auto& event : removal.events) {
+    structs.emplace_back(event.timer_due_ms, event.heir.value, event.id_hash, event.topic, event.heir_partition,
+                         std::to_underlying(event.kind), event.is_replaced);
+  }
+  return builder.CreateVectorOfStructs(structs);
+}
+
+void decode_removed_details(const fbs::TopicChange& table, EventRemoval& removal, Rules& rules) {
+  const auto& details = *table.removed_details();
+  rules.that(details.size() == removal.events.size(), "removed events: details of each");
+  rules.that(details.size() == 0 || well_placed(details.Data(), kAlignment), "removed events: aligned");
+  for (flatbuffers::uoffset_t i = 0; i < details.size() && rules.hold(); ++i) {
+    const fbs::RemovedEventDetail& detail = *details.Get(i);
+    EventRemoval::Event& event = removal.events[i];
+    event.topic = detail.topic();
+    event.kind = static_cast<EventRemoval::Kind>(detail.kind());
+    event.is_replaced = detail.is_replaced();
+    event.timer_due_ms = detail.timer_due_ms();
+    event.heir = Position{detail.heir()};
+    event.heir_partition = detail.heir_partition();
+    event.id_hash = detail.id_hash();
+    rules.that(event.kind <= EventRemoval::Kind::delayed, "removed event: a known kind");
+    rules.that(event.heir < event.position && event.heir_partition < values::kPartitionsMax,
+               "removed event: its heir is an earlier event");
+  }
+  if (const auto index = table.last_removal()) {
+    rules.number(*index, "last removal: below 2^62");
+    removal.last_removal = raft::Index{*index};
+  }
+}
+
 EventRemoval decode_removal(const fbs::TopicChange& table, Rules& rules) {
   EventRemoval removal{.checks_keys = table.checks_keys(), .timer_due_ms = table.timer_due_ms()};
   const auto* const events = table.removed();
   rules.that((events != nullptr) == (table.action() == fbs::TopicAction::remove_events), "removed events: where due");
   if (events == nullptr) { return removal; }
-  rules.that(events->size() > 0 && events->size() <= kEventsPerRemovalMax, "removed events: 1 to 1,000");
-  rules.that(well_placed(events->Data(), kAlignment), "removed events: aligned");
+  removal.has_details = table.removed_details() != nullptr;
+  rules.that((events->size() > 0 || removal.has_details) && events->size() <= kEventsPerRemovalMax,
+             "removed events: 1 to 1,000");
+  rules.that(events->size() == 0 || well_placed(events->Data(), kAlignment), "removed events: aligned");
   if (!rules.hold()) { return removal; }
   std::uint64_t last = 0;
   for (const fbs::RemovedEvent* event : *events) {
@@ -103,6 +141,7 @@ EventRemoval decode_removal(const fbs::TopicChange& table, Rules& rules) {
     rules.that(event->partition() < values::kPartitionsMax, "removed event: of a partition below 1,000");
     removal.events.push_back({Position{event->position()}, Offset{event->offset()}, event->partition()});
   }
+  if (removal.has_details) { decode_removed_details(table, removal, rules); }
   return removal;
 }
 
@@ -115,9 +154,11 @@ flatbuffers::Offset<fbs::TopicChange> encode_change(flatbuffers::FlatBufferBuild
   const auto keep = senders.keep ? builder.CreateVectorOfStrings(*senders.keep) : 0;
   const auto configs = change.kafka_configs ? builder.CreateVectorOfStrings(config_texts(*change.kafka_configs)) : 0;
   const auto removed = encode_removed(builder, change.removal);
+  const auto removed_details = encode_removed_details(builder, change.removal);
   const Quota quota = change.quota.value_or(Quota{});
   const SettingSlots named = change.named();
   fbs::TopicChangeBuilder table(builder);
+  if (change.removal.last_removal) { table.add_last_removal(change.removal.last_removal->value); }
   table.add_broker_count(change.omitted.broker_count);
   table.add_broker_bytes(change.omitted.broker_bytes);
   table.add_broker_age_ms(change.omitted.broker_age_ms);
@@ -131,6 +172,7 @@ flatbuffers::Offset<fbs::TopicChange> encode_change(flatbuffers::FlatBufferBuild
   table.add_quota_topics(quota.topics);
   if (change.quota) { table.add_quota_bytes(quota.bytes); }
   add_named(builder, named, SettingForm::number);
+  table.add_removed_details(removed_details);
   table.add_removed(removed);
   table.add_kafka_configs(configs);
   table.add_keep(keep);

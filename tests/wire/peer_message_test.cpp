@@ -28,7 +28,9 @@ TEST(PeerMessage, EveryOutcomeComesBack) {
   }
   const ForwardReply no_event{1, 2, Refused{RefusalKind::id_reuse, 1, {}, "", true}};
   EXPECT_EQ(round_trip(no_event).value(), PeerMessage(no_event));
-  for (int state = 1; state <= 7; ++state) {
+  const ForwardReply applied{1, 2, no_event.outcome, raft::Index{77}};
+  EXPECT_EQ(std::get<ForwardReply>(round_trip(applied).value()).applied, raft::Index{77});
+  for (int state = 1; state <= 8; ++state) {
     for (const std::string owner : {"", "w1"}) {
       const ForwardReply reply{1, 2, Claimed{static_cast<ClaimState>(state), {}, owner, owner.size()}};
       EXPECT_EQ(round_trip(reply).value(), PeerMessage(reply)) << state;
@@ -459,7 +461,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"storing 0", Published{{result([](auto& r) { r.storing = Storing{0}; })}}},
       {"storing 5", Claimed{ClaimState::claimed_now, result([](auto& r) { r.storing = Storing{5}; })}},
       {"claim state 0", Claimed{ClaimState{0}, honest}},
-      {"claim state 8", Claimed{ClaimState{8}, honest}},
+      {"claim state 9", Claimed{ClaimState{9}, honest}},
       {"a claim's long owner", Claimed{ClaimState::claimed_now, honest, std::string(kOwnerBytesMax + 1, 'w')}},
       {"a claim's end 2^62", Claimed{ClaimState::claimed_now, honest, "w", kTooHigh}},
       {"refusal 0", Refused{RefusalKind{0}, 0, {}, ""}},
@@ -482,7 +484,7 @@ TEST(PeerMessage, Fault088LiesOfAForwardReplyAreRefused) {
       {"a group's lease 2^62", group([](auto& g) { g.lease = kTooHigh; })},
       {"a lease's end 2^62", group([](auto& g) { g.expires_ms = kTooHigh; })},
       {"a token's what 0", TokenChanged{TokenWhat{0}}},
-      {"a token's what 4", TokenChanged{TokenWhat{4}}},
+      {"a token's what 5", TokenChanged{TokenWhat{5}}},
       {"Kafka's result 8", KafkaChanged{KafkaResult{8}}},
   };
   for (const auto& [name, lie] : lies) { EXPECT_FALSE(round_trip(ForwardReply{1, 2, lie})) << name; }

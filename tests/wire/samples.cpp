@@ -15,6 +15,7 @@
 
 #include "wire/config_entry.hpp"
 #include "wire/entry_checksum.hpp"
+#include "wire/framer.hpp"
 
 namespace weir::wire::test {
 
@@ -257,6 +258,12 @@ PublishView viewed(raft::Bytes data) {
   auto view = PublishView::verify(std::move(data));
   if (!view) { throw std::runtime_error("entry refused: " + view.error().text); }
   return *view;
+}
+
+PublishView in_frames(PublishView request, std::size_t frame_bytes_min) {
+  std::size_t budget = SIZE_MAX;
+  if (!Framer(frame_bytes_min).resume(request, budget)) { throw std::runtime_error("framing did not finish"); }
+  return request;
 }
 
 std::vector<Request> copy_of(const PublishView& view) {

@@ -70,6 +70,8 @@ struct Request {
 /// Fails the test if the builder refuses.
 [[nodiscard]] raft::Bytes built(const Request& request);
 [[nodiscard]] PublishView viewed(raft::Bytes data);
+/// The same request with a frame for each span of at least this size.
+[[nodiscard]] PublishView in_frames(PublishView request, std::size_t frame_bytes_min);
 /// Everything the view shows, request by request. Reads all bytes that an applying node would read.
 [[nodiscard]] std::vector<Request> copy_of(const PublishView& view);
 
@@ -112,6 +114,12 @@ enum Field : std::uint8_t {
   request_numbers = 28,
   take_event = 29,
   take_position = 30,
+  frame_first_event = 41,
+  frame_end_event = 42,
+  frame_end = 43,
+  frame_bytes = 44,
+  digest_end = 45,
+  digest_bytes = 46,
 };
 
 /// A PublishEntry as another implementation would write it: any column may hold anything, or be missing.

@@ -64,6 +64,20 @@ TEST(DedupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.claims[4].lease_ms = 1; }));
 }
 
+TEST(DedupEntry, HasEitherClaimsOrTheIdsOfReplacedEvents) {
+  DedupEntry entry{.time_ms = 5, .claims = {}};
+  entry.replaced = {{.topic = "t", .hash = {1, 2}, .name = {'a', 0, 'b'}, .content = {3, 4}, .due_ms = 6}};
+  EXPECT_EQ(decode_dedup(encode(entry)).value(), entry);
+  const auto refused = [&entry](auto tell) {
+    DedupEntry told = entry;
+    tell(told);
+    return !decode_dedup(encode(told));
+  };
+  EXPECT_TRUE(refused([](auto& e) { e.claims = dedup().claims; }));
+  EXPECT_TRUE(refused([](auto& e) { e.replaced[0].topic = ""; }));
+  EXPECT_TRUE(refused([](auto& e) { e.replaced[0].due_ms = kNumberLimit; }));
+}
+
 TEST(DedupEntry, Fault040SaysFromWhichLevelOnItIsUnderstood) {
   std::vector<Level> levels;
   for (const IdClaim& claim : dedup().claims) { levels.push_back(claim.level()); }
@@ -144,6 +158,19 @@ TEST(TopicEntry, NamesRemovedEventsInOrderAndOnlyForTheirAction) {
   change.action = TopicAction::remove_events;
   change.removal.events.back().position = Position{3};
   EXPECT_FALSE(decode_topic(encode(entry))) << "one event twice";
+}
+
+TEST(TopicEntry, HasDetailsOfRemovedEventsFromTheirLevelOn) {
+  TopicEntry entry{7, {{.topic = "a/*", .action = TopicAction::remove_events, .settings = {}}}};
+  EventRemoval& removal = entry.changes.front().removal;
+  removal.has_details = true;
+  EXPECT_EQ(entry.changes.front().level(), Level::selected_removals);
+  EXPECT_EQ(decode_topic(encode(entry)).value(), entry) << "none";
+  removal.last_removal = raft::Index{0};
+  removal.events = {{Position{9}, Offset{2}, 1, 4, EventRemoval::Kind::letter, true, 5, Position{3}, 2, 77}};
+  EXPECT_EQ(decode_topic(encode(entry)).value(), entry);
+  removal.events.back().heir = Position{9};
+  EXPECT_FALSE(decode_topic(encode(entry))) << "its own heir";
 }
 
 TEST(TopicEntry, CarriesTheSettingForCopiedIdsAndSoDoesItsOutcome) {
@@ -249,6 +276,8 @@ TEST(GroupEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[4].time_ms = 0; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].to = Position{1}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].action = GroupAction{13}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0] = {.group = "g", .start_if_new = true}; })) << "without a start";
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0] = {.group = "g", .clear_to = Position{1}}; })) << "without a plan";
   EXPECT_TRUE(refused([](auto& e) { e.changes[5].dead_letters = DeadLetters{}; })) << "of a group that is removed";
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->topic = ""; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[6].dead_letters->max_deliveries = 0; }));
@@ -326,6 +355,16 @@ TEST(GroupEntry, Fault088MalformedWantsLanesAndOrdersAreRefused) {
   EXPECT_TRUE(refused(2, [](auto& claim) { ++claim.order->lanes; }));
   EXPECT_TRUE(refused(3, [](auto& put) { put.order->by = OrderBy{3}; }));
   EXPECT_TRUE(refused(3, [](auto& put) { put.order->lanes = 1; })) << "without an order";
+}
+
+TEST(GroupEntry, ADeclarationCarriesItsPlanAndNamesItsLevel) {
+  const GroupChange put{.group = "g",
+                        .start = GroupStart::latest,
+                        .start_if_new = true,
+                        .planned_for = UINT64_MAX,
+                        .clear_to = Position{3}};
+  EXPECT_EQ(decode_group(encode(GroupEntry{7, {put}})).value().changes.at(0), put);
+  EXPECT_EQ(put.level(), Level::declarations);
 }
 
 TEST(GroupEntry, AStartByTimeMayCarryItsPosition) {
@@ -423,7 +462,7 @@ TEST(TokenEntry, Fault088LiesAreRefused) {
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].name = "Admin"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].name = "a_b"; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{0}; }));
-  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{7}; }));
+  EXPECT_TRUE(refused([](auto& e) { e.changes[0].action = TokenAction{8}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].digest = {}; }));
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants = {}; })) << "a token that allows nothing";
   EXPECT_TRUE(refused([](auto& e) { e.changes[0].grants.resize(kGrantsMax + 1, {Verb::metrics, ""}); }));
