@@ -121,6 +121,7 @@ TEST_F(KeyLife, LastsWhileADelayedEventWaitsOrIsRetainedWhateverBecomesOfItsEnve
   on.pass_ms(25'000);
   ASSERT_EQ(on.state().schedule().size(), 0U);
   purge();
+  on.clock.pass_ms(kRetainedWindowMsMin);
   EXPECT_TRUE(is_duplicate(delayed)) << "it is retained, although a floor has risen since";
   push_out("t", "k");
   EXPECT_TRUE(on.state().tables().retained_delays.rows().empty());
@@ -160,6 +161,7 @@ TEST_F(KeyLife, LastsForTheLongestWindowEvenOfATopicThatHadItsEventAlready) {
   push_out();
   purge();
   EXPECT_EQ(on.publish(batch), "0@2d 0@1d");
+  on.clock.pass_ms(kRetainedWindowMsMin);
   set_dedup({});
   set_dedup(kHour);
   EXPECT_FALSE(is_duplicate(batch)) << "what was forgotten does not come back";

@@ -61,6 +61,7 @@ TEST_F(OutlivingIds, APackOfRemovedEventsStaysForThemAndGoesWithTheirWindow) {
 }
 
 TEST_F(OutlivingIds, TheyEndWithTheSettingAndDoNotComeBack) {
+  on.clock.pass_ms(kRetainedWindowMsMin);
   set_dedup({});
   set_dedup({wire::Setting::Kind::value, kWindowMs});
   EXPECT_EQ(retries(), "3@4 4@5");

@@ -88,14 +88,25 @@ std::uint64_t ScheduleWriter::now_ms() const {
   return log_time_.now(state_.time_ms(), clock_);
 }
 
+std::uint64_t ScheduleWriter::clocks_ms() const {
+  return log_time_.cluster_ms(clock_).value_or(log_time_.own_clock_ms(clock_));
+}
+
+std::uint64_t ScheduleWriter::time_of_day(std::uint64_t time_ms) const {
+  return log_time_.is_ahead() ? std::min(time_ms, clocks_ms()) : time_ms;
+}
+
 SkippedTimes ScheduleWriter::skipped_times() const {
-  return {state_.tables().leaps, now_ms(), log_time_.cluster_ms(clock_).value_or(log_time_.own_clock_ms(clock_)),
-          clock_.jump_hold_ms()};
+  return {state_.tables().leaps, now_ms(), clocks_ms(), clock_.jump_hold_ms()};
 }
 
 ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms) const {
+  Rows rows = due_in(state_.schedule().queue(), time_of_day(time_ms));
+  return rows.empty() ? due_in(state_.schedule().untimed(), time_ms) : std::move(rows);
+}
+
+ScheduleWriter::Rows ScheduleWriter::due_in(const Schedule::Queue& queue, std::uint64_t time_ms) const {
   const SkippedTimes skipped = skipped_times();
-  const Schedule::Queue& queue = state_.schedule().queue();
   auto first = queue.begin();
   while (first != queue.end()) {
     const auto end_ms = skipped.end_of(first->first.first);
@@ -112,14 +123,17 @@ ScheduleWriter::Rows ScheduleWriter::due(std::uint64_t time_ms) const {
 ScheduleWriter::Rows ScheduleWriter::to_move() const {
   const std::uint64_t now = now_ms();
   const EnvelopeSweep::Moves moves = sweep_.moves(now);
-  const std::uint64_t soon_ms = now + kTooSoonToMoveMs;
+  const std::uint64_t day_ms = time_of_day(now);
   const SkippedTimes skipped = skipped_times();
   return first_rows(
       state_.schedule(), state_.schedule().rows(), std::identity{},
       [moves](const ScheduledEvent& event) {
         return event.offset >= moves.before && event.stored_ms >= moves.before_ms;
       },
-      [&](const ScheduledEvent& event) { return event.due_ms > soon_ms || skipped.end_of(event.due_ms).has_value(); });
+      [&](const ScheduledEvent& event) {
+        return event.due_ms > (event.is_timed ? day_ms : now) + kTooSoonToMoveMs ||
+               skipped.end_of(event.due_ms).has_value();
+      });
 }
 
 EnvelopeCache::Places ScheduleWriter::missing(const Rows& rows) const {

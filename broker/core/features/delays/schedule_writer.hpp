@@ -46,9 +46,13 @@ class ScheduleWriter : public Task {
 
   [[nodiscard]] bool may_write() const;
   [[nodiscard]] std::uint64_t now_ms() const;
+  [[nodiscard]] std::uint64_t clocks_ms() const;
+  /// The time of day at this log time, which is earlier while log time is ahead of the clocks.
+  [[nodiscard]] std::uint64_t time_of_day(std::uint64_t time_ms) const;
   [[nodiscard]] SkippedTimes skipped_times() const;
-  /// Both return the rows for one write.
+  /// These return the rows for one write.
   [[nodiscard]] Rows due(std::uint64_t time_ms) const;
+  [[nodiscard]] Rows due_in(const Schedule::Queue& queue, std::uint64_t time_ms) const;
   [[nodiscard]] Rows to_move() const;
   [[nodiscard]] EnvelopeCache::Places missing(const Rows& rows) const;
   void go_on(Job& job);

@@ -74,8 +74,12 @@ void EntryStore::begin_request(const PublishPlan& plan) {
   } else if (is_batch()) {
     deferred_.commits = request.commits;
     if (request.request_id.empty()) { return; }
-    tables_.ids.add(hash_of_batch(request.request_id), {.log_index = entry_.index, .ordinal = cursor_.request});
+    const storage::IdHash key = hash_of_batch(request.request_id);
+    const storage::IdPlace place{.log_index = entry_.index, .ordinal = cursor_.request};
+    const bool is_loose = plan.skipped.size() == request.event_count && state_.level() >= wire::Level::lasting_ids;
+    if (!is_loose) { tables_.ids.add(key, place); }
     index_ids();  // the next request may have the same key
+    if (is_loose) { tables_.ids.add_claim(key, place, state_.time_ms(), delta_); }
   }
 }
 

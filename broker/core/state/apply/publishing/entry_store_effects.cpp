@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "broker/core/state/apply/publishing/entry_store.hpp"
+#include "broker/core/state/apply/replaced_ids.hpp"
 #include "broker/core/state/query/lost_deletes.hpp"
 #include "broker/core/state/query/same_content.hpp"
+#include "broker/core/state/tables/ids/concealed_id.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "raft/check.hpp"
 #include "values/event_marks.hpp"
@@ -35,14 +37,15 @@ void EntryStore::schedule_event(const PublishPlan& plan, std::uint32_t ordinal) 
       .number = stored.position,
       .offset = stored.offset,
       .stored_ms = stored.time_ms,
-      .content = has_id ? remembered_content(delayed.event, state_.level()) : wire::Hash128{},
+      .content = has_id ? remembered_content({&events_, ordinal}, state_.level()) : wire::Hash128{},
       .topic = static_cast<std::uint32_t>(topics_.find_or_create(delayed.event.topic, entry_.index).value),
       .payload_bytes = delayed_bytes(ordinal),
       .name = has_id ? Schedule::name_of(id_of(ordinal)) : std::string()};
   if (state_.level() >= wire::Level::marks) { event.key = Schedule::key_of(delayed.event); }
+  event.is_timed = delayed.is_timed && state_.level() >= wire::Level::dated_lead;
   const bool replaces = has_marks_ && events_.mark(ordinal, values::kReplaceMark);
   if (const Schedule::Row* const earlier = replaces ? tables_.schedule.find(event.key) : nullptr) {
-    tables_.schedule.take(earlier->first);
+    end_delayed(tables_, earlier->first);
     tables_.packs.note_removal(entry_.index, stored.time_ms);
   }
   const bool has_key = !plan.request.request_id.empty() && state_.level() >= wire::Level::dedup_rule;
@@ -90,6 +93,7 @@ void EntryStore::follow_marks(const PublishPlan& plan, std::uint32_t ordinal) {
   if (key.empty() || key.size() > kTimedKeyBytesMax) { return; }
   const auto ttl_ms = events_.mark(ordinal, values::kTtlMark).and_then(values::ttl_ms_of);
   if (!ttl_ms) { return tables_.key_timers.erase({topic, std::string(key)}); }
+  if (state_.level() >= wire::Level::selected_removals) { topics_.note_ttl(topic); }
   KeyTimers::Timer timer{.position = stored.position, .stored_ms = stored.time_ms, .ttl_ms = *ttl_ms};
   if (state_.level() >= wire::Level::lifecycle) { timer.partition = stored.partition; }
   tables_.key_timers.put({topic, std::string(key)}, timer);
@@ -124,12 +128,14 @@ void EntryStore::remember_forever(const PublishPlan& plan, std::uint32_t ordinal
     return;
   }
   const wire::EventResult& stored = results_[ordinal];
-  tables_.ids.add_forever(topic, hashes_[ordinal], id,
+  std::optional<ConcealedId> concealed;
+  tables_.ids.add_forever(topic, hashes_[ordinal],
+                          ConcealedId::kept_at(state_.level(), hashes_[ordinal].low, id, concealed),
                           {.log_index = entry_.index,
                            .offset = stored.offset,
                            .position = stored.position,
                            .time_ms = stored.time_ms,
-                           .content = remembered_content(events_.event(ordinal), state_.level()),
+                           .content = remembered_content({&events_, ordinal}, state_.level()),
                            .partition = stored.partition},
                           delta_);
 }

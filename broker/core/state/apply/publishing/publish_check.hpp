@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -37,14 +38,23 @@ class PublishCheck {
   [[nodiscard]] Progress resume(Budget& budget);
 
   [[nodiscard]] const PublishPlan& plan() const { return plan_; }
-  [[nodiscard]] wire::Outcome take_outcome() { return std::move(outcome_); }
+  [[nodiscard]] wire::Outcome take_outcome();
   /// How many events a request has whose outcome is that of an earlier one.
   [[nodiscard]] std::uint32_t retried_events() const { return retried_events_; }
 
  private:
+  /// What a rule says. Empty: the request passes it.
+  using Response = std::optional<wire::Outcome>;
+  /// Some events of the request, or records of its staged batch. They count from 0.
+  using Numbers = std::ranges::iota_view<std::uint32_t, std::uint32_t>;
+
+  /// Has one of the two checks. A rule about events gets each of them once, in order, as many at a time as the budget
+  /// allows.
   struct Rule {
-    Progress (PublishCheck::*check)(Budget&);
-    unsigned origins;  ///< of EventOrigin
+    Response (PublishCheck::*of_request)() = nullptr;
+    Response (PublishCheck::*of_events)(Numbers) = nullptr;
+    std::uint32_t (PublishCheck::*count)() const = nullptr;  ///< how many events it looks at
+    unsigned origins = 0;                                    ///< of EventOrigin
     wire::Level since = wire::Level::first;
   };
   /// In the order in which they are checked.
@@ -66,17 +76,25 @@ class PublishCheck {
     ScheduleBytes scheduled = {};
   };
 
-  Progress refuse(wire::Refused refused);
-  Progress refuse_if(std::optional<wire::Refused> refused);
+  /// How far the request is checked. Only resume() moves it.
+  struct Place {
+    std::size_t rule = 0;
+    std::uint32_t event = 0;
+  };
 
   // --- publish_check.cpp
-  Progress events_are_in_their_partitions(Budget& budget);
-  Progress events_are_due(Budget& budget);
-  Progress events_are_new_or_duplicates(Budget& budget);
-  Progress copies_fit_their_topics(Budget& budget);
-  Progress expectations_hold(Budget& budget);
-  Progress commits_hold(Budget& budget);
-  Progress tables_have_room(Budget& budget);
+  /// False: the budget did not suffice.
+  [[nodiscard]] bool run(const Rule& rule, Budget& budget);
+  [[nodiscard]] std::uint32_t all_events() const { return plan_.request.event_count; }
+  [[nodiscard]] std::uint32_t partitioned_events() const { return store_.may_be_partitioned() ? all_events() : 0; }
+  Response events_are_in_their_partitions(Numbers numbers);
+  Response events_are_due();
+  Response events_are_new_or_duplicates(Numbers numbers);
+  Response copies_fit_their_topics(Numbers numbers);
+  Response expectations_hold();
+  Response commits_hold();
+  Response tables_have_room();
+  void skip(const SkippedEvent& event);
   /// The checks of an event that is no duplicate.
   [[nodiscard]] std::optional<wire::Refused> check_new(std::uint32_t ordinal);
   void count_forever(std::string_view topic, const EventId& id);
@@ -86,32 +104,39 @@ class PublishCheck {
   [[nodiscard]] bool is_retry() const { return plan_.skipped.size() == plan_.request.event_count; }
 
   // --- ids and keys of batches (publish_check_ids.cpp)
-  Progress batch_key_is_new(Budget& budget);
-  /// Adds the next event to the digest, and finds its place.
-  void recall_next();
+  Response batch_key_is_looked_up();
+  [[nodiscard]] std::uint32_t events_to_recall() const;
+  /// Adds them to the digest, and finds their places.
+  Response events_are_recalled(Numbers numbers);
+  Response batch_key_is_new();
   /// As far as it is still known. `given` is what the first attempt stored it as.
   [[nodiscard]] wire::EventResult recall_event(std::uint32_t ordinal, const std::optional<wire::EventResult>& given);
   [[nodiscard]] Duplicate check_id(std::uint32_t ordinal);
   /// What has had the id before: in an earlier entry, or in an earlier request of this one.
   [[nodiscard]] std::optional<IdMatch> find_id(std::uint32_t ordinal) const;
   /// The original of a duplicate. `number` is that of the event in its request.
-  [[nodiscard]] std::expected<wire::EventResult, wire::Refused> compare(const IdMatch& match,
-                                                                        const wire::EventView& event,
+  [[nodiscard]] std::expected<wire::EventResult, wire::Refused> compare(const IdMatch& match, EventRef event,
                                                                         std::uint32_t number);
   [[nodiscard]] wire::EventResult original(const IdMatch& match) const;
 
   // --- Kafka's record batches and transactions (publish_check_records.cpp)
-  Progress batches_have_their_turn(Budget& budget);
-  Progress envelope_has_records(Budget& budget);
-  Progress partition_exists(Budget& budget);
-  Progress sequence_continues(Budget& budget);
-  Progress records_fit_topic(Budget& budget);
-  Progress staged_ids_are_free(Budget& budget);
-  Progress no_commit_is_in_the_way(Budget& budget);
-  Progress committed_records_are_new_or_duplicates(Budget& budget);
+  Response batches_have_their_turn();
+  Response envelope_has_records();
+  Response partition_exists();
+  Response sequence_continues();
+  Response records_fit_topic();
+  /// None if their topic remembers no ids.
+  [[nodiscard]] std::uint32_t staged_records() const;
+  Response staged_ids_are_free(Numbers numbers);
+  Response staged_ids_have_room();
+  /// None unless a transaction can be in their way.
+  [[nodiscard]] std::uint32_t contested_events() const;
+  Response no_commit_is_in_the_way(Numbers numbers);
+  Response committed_records_are_new_or_duplicates(Numbers numbers);
   [[nodiscard]] std::optional<wire::Refused> reserve_id(std::uint32_t number);
   [[nodiscard]] std::string_view batch_partition() const;
 
+  [[nodiscard]] std::uint32_t ordinal_of(std::uint32_t number) const { return plan_.request.first_event + number; }
   [[nodiscard]] std::string_view topic_of(std::uint32_t ordinal) const {
     return events_.topics()[events_.topic_number(ordinal)];
   }
@@ -134,10 +159,9 @@ class PublishCheck {
   // --- of the request
   std::uint32_t request_number_ = 0;
   PublishPlan plan_;
-  wire::Outcome outcome_;
+  Response response_;
   std::uint32_t retried_events_ = 0;
-  std::size_t rule_ = 0;
-  std::uint32_t next_ = 0;  ///< the event at which that rule resumes
+  Place place_;
   std::optional<Recall> recall_;
   SiblingIds siblings_;
   MarkCheck marks_;

@@ -25,6 +25,11 @@ class Budget {
     left_ -= std::min(cost, left_);
     return true;
   }
+  /// Spends one for each of up to `count` things, and returns how many those are.
+  [[nodiscard]] std::uint32_t spend_up_to(std::uint32_t count) {
+    const auto some = static_cast<std::uint32_t>(std::min<std::size_t>(count, std::max<std::size_t>(left_, 1)));
+    return spend(some) ? some : 0;
+  }
 
  private:
   std::size_t all_;

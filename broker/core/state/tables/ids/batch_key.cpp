@@ -58,8 +58,9 @@ BatchDigest::BatchDigest(std::span<const wire::GroupPosition> commits) {
   }
 }
 
-void BatchDigest::add(const wire::EventView& event) {
-  add(wire::id_hash(values::whole_topic(event.topic), event.source, event.id), wire::normal_content_digest(event));
+void BatchDigest::add(const wire::PublishView& events, std::uint32_t ordinal) {
+  add(wire::id_hash(values::whole_topic(events.topic(ordinal)), events.source(ordinal), events.id(ordinal)),
+      wire::normal_content_digest(events, ordinal));
 }
 
 void BatchDigest::add(wire::Hash128 one, wire::Hash128 other) {
@@ -119,8 +120,9 @@ bool BatchResults::is_held(raft::Index index, std::uint64_t time_ms, const KeyHo
     const auto delayed = last_due_ms.find(topic);
     const std::uint64_t due_ms = delayed == last_due_ms.end() ? 0 : delayed->second;
     const bool has_delayed_event = rule.delays_from_ms != 0 && due_ms >= rule.delays_from_ms;
-    const bool is_in_window = rule.has_window() && index >= rule.window_from &&
-                              std::max(time_ms, due_ms) >= rule.ids_from(horizon.now_ms, horizon.leaps);
+    const bool has_window = rule.has_window() || (rule.follows_events() && index > horizon.lasting_from);
+    const bool is_in_window = has_window && index >= rule.window_from &&
+                              std::max(time_ms, due_ms) >= rule.loose_from(horizon.now_ms, horizon.leaps);
     return has_delayed_event || is_in_window;
   };
   return std::ranges::any_of(last_offsets, has_known_event) || (scope && std::ranges::any_of(scope->topics, holds_key));

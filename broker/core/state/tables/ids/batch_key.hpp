@@ -23,7 +23,7 @@ class BatchDigest {
  public:
   BatchDigest() = default;
   explicit BatchDigest(std::span<const wire::GroupPosition> commits);
-  void add(const wire::EventView& event);
+  void add(const wire::PublishView& events, std::uint32_t ordinal);
   [[nodiscard]] wire::Hash128 value() const { return value_; }
 
  private:
@@ -51,6 +51,7 @@ struct KeyHorizon {
   std::function<TopicRule(std::string_view)> rule_of;
   std::uint64_t now_ms = 0;
   std::span<const TimeLeap> leaps;
+  raft::Index lasting_from;  ///< Topics::lasting_from
 };
 
 /// What a batch with a key stored.

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "broker/core/state/tables/ids/concealed_id.hpp"
 #include "broker/core/state/tables/topics/grow_vector.hpp"
 #include "raft/check.hpp"
 #include "values/checksum.hpp"
@@ -27,20 +28,43 @@ constexpr std::size_t kTextBlockLast = std::size_t{64} << 10U;
   return xxh3(parts);
 }
 
+/// A row counts the same whether it is concealed or not.
+[[nodiscard]] std::size_t counted_bytes(const EventId& id) {
+  return ConcealedId::is_one(id) ? ForeverIds::bytes_of({}) + ConcealedId::size_of(id) : ForeverIds::bytes_of(id);
+}
+
+/// Either may be concealed.
+[[nodiscard]] bool is_same_id(std::uint64_t hash, const EventId& one, const EventId& other) {
+  if (one.id.empty() == other.id.empty()) { return one.id == other.id && one.source == other.source; }
+  const auto [concealed, plain] = one.id.empty() ? std::pair(one, other) : std::pair(other, one);
+  return ConcealedId(hash, plain).view().source == concealed.source;
+}
+
 }  // namespace
 
 /// The rows of one topic. Uses linear hashing: each new row splits one home, so that the table is never moved as a
 /// whole.
 class ForeverIds::Table {
  public:
-  [[nodiscard]] const ForeverRow* find(std::uint64_t hash, const EventId& id) const {
-    std::uint32_t at = homes_.empty() ? 0 : homes_[home_of(hash)];
-    while (at != 0) {
-      const Slot& slot = rows_[at - 1];
-      if (slot.hash == hash && slot.id().id == id.id && slot.id().source == id.source) { return &slot.row; }
-      at = slot.next;
+  [[nodiscard]] std::optional<std::size_t> number_of(std::uint64_t hash, const EventId& id) const {
+    for (std::uint32_t at = first_of(hash); at != 0; at = rows_[at - 1].next) {
+      if (rows_[at - 1].hash == hash && is_same_id(hash, rows_[at - 1].id(), id)) { return at - 1; }
     }
-    return nullptr;
+    return std::nullopt;
+  }
+
+  [[nodiscard]] std::optional<std::size_t> number_of(std::uint64_t hash, Position position) const {
+    for (std::uint32_t at = first_of(hash); at != 0; at = rows_[at - 1].next) {
+      if (rows_[at - 1].hash == hash && rows_[at - 1].row.position == position) { return at - 1; }
+    }
+    return std::nullopt;
+  }
+
+  void rename(std::size_t number, const EventId& id) {
+    Slot& slot = rows_[number];
+    slot.text = keep(id);
+    slot.source_size = static_cast<std::uint16_t>(id.source.size());
+    slot.id_size = static_cast<std::uint16_t>(id.id.size());
   }
 
   void add(std::uint64_t hash, const EventId& id, const ForeverRow& row) {
@@ -53,7 +77,7 @@ class ForeverIds::Table {
                      .source_size = static_cast<std::uint16_t>(id.source.size()),
                      .id_size = static_cast<std::uint16_t>(id.id.size())});
     link(static_cast<std::uint32_t>(rows_.size()));
-    bytes_ += bytes_of(id);
+    bytes_ += counted_bytes(id);
   }
 
   /// Rows are numbered in the order in which they were added.
@@ -74,6 +98,8 @@ class ForeverIds::Table {
     std::uint16_t id_size;
     [[nodiscard]] EventId id() const { return {.source = {text, source_size}, .id = {text + source_size, id_size}}; }
   };
+
+  [[nodiscard]] std::uint32_t first_of(std::uint64_t hash) const { return homes_.empty() ? 0 : homes_[home_of(hash)]; }
 
   /// Finds the home for a hash. A home that was not split in this round yet still has the rows of two.
   [[nodiscard]] std::size_t home_of(std::uint64_t hash) const {
@@ -135,8 +161,8 @@ ForeverIds& ForeverIds::operator=(ForeverIds&&) noexcept = default;
 
 std::optional<ForeverRow> ForeverIds::find(TopicId topic, storage::IdHash hash, const EventId& id) const {
   const auto table = tables_.find(topic);
-  const ForeverRow* row = table == tables_.end() ? nullptr : table->second->find(hash.low, id);
-  return row == nullptr ? std::nullopt : std::optional(*row);
+  const auto number = table == tables_.end() ? std::nullopt : table->second->number_of(hash.low, id);
+  return number ? std::optional(table->second->row(*number)) : std::nullopt;
 }
 
 void ForeverIds::add(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row) {
@@ -146,8 +172,34 @@ void ForeverIds::add(TopicId topic, storage::IdHash hash, const EventId& id, con
   table->add(hash.low, id, row);
   table->add_to_digest(digest);
   digest_ ^= digest;
-  bytes_ += bytes_of(id);
+  bytes_ += counted_bytes(id);
   ++size_;
+}
+
+void ForeverIds::restore(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row) {
+  const bool is_concealed = ConcealedId::is_one(id);
+  if (is_concealed) { hash.low = ConcealedId::hash_of(id); }
+  const auto table = tables_.find(topic);
+  const auto number = table == tables_.end() ? std::nullopt : table->second->number_of(hash.low, id);
+  if (!number) { return add(topic, hash, id, row); }
+  if (is_concealed && !ConcealedId::is_one(table->second->id(*number))) { rename(topic, *number, id); }
+}
+
+void ForeverIds::conceal(TopicId topic, std::uint64_t hash, Position position, const Visit& changed) {
+  const auto table = tables_.find(topic);
+  const auto number = table == tables_.end() ? std::nullopt : table->second->number_of(hash, position);
+  if (!number || ConcealedId::is_one(table->second->id(*number))) { return; }
+  rename(topic, *number, ConcealedId(hash, table->second->id(*number)).view());
+  changed(topic, table->second->id(*number), table->second->row(*number));
+}
+
+void ForeverIds::rename(TopicId topic, std::size_t number, const EventId& id) {
+  Table& table = *tables_.at(topic);
+  const ForeverRow& row = table.row(number);
+  const std::uint64_t difference = digest_of(topic, table.id(number), row) ^ digest_of(topic, id, row);
+  table.rename(number, id);
+  table.add_to_digest(difference);
+  digest_ ^= difference;
 }
 
 void ForeverIds::clear(TopicId topic) {
@@ -166,7 +218,7 @@ bool ForeverIds::visit(Walk& walk, std::size_t bytes, const Visit& found) const 
       if (met >= bytes) { return false; }
       const EventId id = table->id(walk.row);
       found(each->first, id, table->row(walk.row));
-      met += bytes_of(id);
+      met += counted_bytes(id);
     }
   }
   return true;

@@ -1,5 +1,5 @@
 // Ids that outlive their events (docs/design/publishing.md#ids-kept-forever). Exact: a row contains the whole source
-// and id, and a hash only says where to look.
+// and id or, once its event is removed, their cryptographic digest. A hash only says where to look.
 // Runs on the core strand. Deterministic.
 #pragma once
 
@@ -53,6 +53,12 @@ class ForeverIds {
   [[nodiscard]] std::optional<ForeverRow> find(TopicId topic, storage::IdHash hash, const EventId& id) const;
   /// Requires that the id is not there yet. Never pauses for longer than an allocation of 2 MiB takes.
   void add(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row);
+  /// Adds a row from a delta, in which the same id may occur several times, concealed or not.
+  void restore(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row);
+  using Visit = std::function<void(TopicId, const EventId&, const ForeverRow&)>;
+  /// Replaces the source and id of the event at this position by their digest. `hash` is IdHash::low. Calls `changed`
+  /// if there is such a row.
+  void conceal(TopicId topic, std::uint64_t hash, Position position, const Visit& changed);
   /// Forgets all ids of a topic at once.
   void clear(TopicId topic);
 
@@ -67,7 +73,6 @@ class ForeverIds {
     std::size_t topic = 0;
     std::size_t row = 0;
   };
-  using Visit = std::function<void(TopicId, const EventId&, const ForeverRow&)>;
   /// Continues the walk with rows of `bytes` in total. True at the end. Visits every row that is there from the
   /// beginning of the walk to its end.
   bool visit(Walk& walk, std::size_t bytes, const Visit& found) const;
@@ -76,6 +81,8 @@ class ForeverIds {
   /// Its slot in its table, and about its place there (docs/design/publishing.md#limit-and-cost).
   static constexpr std::size_t kRowBytes = 80;
   class Table;
+
+  void rename(TopicId topic, std::size_t number, const EventId& id);
 
   std::size_t bytes_max_;
   std::map<TopicId, std::unique_ptr<Table>> tables_;  ///< of the topics that have rows

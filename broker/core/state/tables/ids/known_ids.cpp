@@ -25,11 +25,11 @@ void KnownIds::update_index(DeltaWriter& delta) {
   added_.clear();
 }
 
-void KnownIds::add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta) {
+void KnownIds::add_claim(storage::IdHash hash, storage::IdPlace place, std::uint64_t time_ms, DeltaWriter& delta) {
   index_.insert(hash, place);
   const DedupIndex::Id id{.hash = hash, .place = place};
   delta.add({&id, 1}, DeltaWriter::Kind::claim);
-  note_claims(place.log_index);
+  note_claims(place.log_index, time_ms, time_ms);
 }
 
 void KnownIds::add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row,
@@ -37,6 +37,12 @@ void KnownIds::add_forever(TopicId topic, storage::IdHash hash, const EventId& i
   update_index(delta);  // so that the order in a delta does not depend on the steps in which an entry was applied
   forever_.add(topic, hash, id, row);
   delta.add(topic, id, row);
+}
+
+void KnownIds::conceal_forever(TopicId topic, std::uint64_t hash, Position position, DeltaWriter& delta) {
+  update_index(delta);
+  forever_.conceal(topic, hash, position,
+                   [&delta](TopicId own, const EventId& id, const ForeverRow& row) { delta.add(own, id, row); });
 }
 
 wire::Refused KnownIds::no_room_forever(std::string_view topic) const {
@@ -81,14 +87,16 @@ void KnownIds::restore(ImageReader& image) {
   forever_digest_saved_ = image.u64();
 }
 
-void KnownIds::note_claims(raft::Index index) {
+void KnownIds::note_claims(raft::Index index, std::uint64_t earliest_ms, std::uint64_t latest_ms) {
   if (index >= claims_before_ && index > packed_to_ && (claim_entries_.empty() || claim_entries_.back() != index)) {
+    if (claim_entries_.empty()) { first_claim_ms_ = earliest_ms; }
+    last_claim_ms_ = latest_ms;
     claim_entries_.push_back(index);
   }
 }
 
 void KnownIds::restore_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row) {
-  if (!forever_.find(topic, hash, id)) { forever_.add(topic, hash, id, row); }
+  forever_.restore(topic, hash, id, row);
 }
 
 bool KnownIds::is_whole() const {

@@ -42,9 +42,12 @@ class KnownIds {
   /// are added faster together than one by one.
   void add(storage::IdHash hash, storage::IdPlace place) { added_.push_back({.hash = hash, .place = place}); }
   void update_index(DeltaWriter& delta);
-  void add_claim(storage::IdHash hash, storage::IdPlace place, DeltaWriter& delta);
+  /// For all that no event of its entry keeps in the log. `time_ms` is that of the entry.
+  void add_claim(storage::IdHash hash, storage::IdPlace place, std::uint64_t time_ms, DeltaWriter& delta);
   /// Requires that forever() has room for it and does not have it yet.
   void add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row, DeltaWriter& delta);
+  /// ForeverIds::conceal.
+  void conceal_forever(TopicId topic, std::uint64_t hash, Position position, DeltaWriter& delta);
   /// The refusal if it has no room for an id of this topic.
   [[nodiscard]] wire::Refused no_room_forever(std::string_view topic) const;
 
@@ -56,6 +59,10 @@ class KnownIds {
   /// The oldest entry with claims that is not packed.
   [[nodiscard]] std::optional<raft::Index> first_claims() const;
   [[nodiscard]] bool has_claims(raft::Index index) const;
+  /// Whether a claim that is not packed may have a log time in [from_ms, before_ms). Members may differ in this.
+  [[nodiscard]] bool may_have_claims(std::uint64_t from_ms, std::uint64_t before_ms) const {
+    return !claim_entries_.empty() && first_claim_ms_ < before_ms && last_claim_ms_ >= from_ms;
+  }
 
   // --- what is forgotten
   void forget_claims_before(raft::Index index);
@@ -78,8 +85,8 @@ class KnownIds {
   /// The index finds them after finish_restore().
   void restore_ids(std::span<const DedupIndex::Id> ids) { index_.load(ids); }
   bool finish_restore(std::size_t ids_max = SIZE_MAX) { return index_.finish_loading(ids_max); }
-  /// This entry has claims.
-  void note_claims(raft::Index index);
+  /// This entry has claims, and a log time between these.
+  void note_claims(raft::Index index, std::uint64_t earliest_ms, std::uint64_t latest_ms);
   /// Ignores an id that an earlier delta had already.
   void restore_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row);
   /// Whether deltas held all ids that outlive their events.
@@ -96,7 +103,9 @@ class KnownIds {
   std::uint64_t claims_before_ms_ = 0;
   raft::Index packed_to_;
   std::deque<raft::Index> claim_entries_;  ///< unpacked entries whose claims are retained, ascending
-  std::uint64_t forever_size_saved_ = 0;   ///< as restore() read it
+  std::uint64_t first_claim_ms_ = 0;       ///< none of them is earlier
+  std::uint64_t last_claim_ms_ = 0;
+  std::uint64_t forever_size_saved_ = 0;  ///< as restore() read it
   std::uint64_t forever_digest_saved_ = 0;
 };
 

@@ -33,6 +33,10 @@ wire::EventView in_envelope(wire::EventView event, std::string_view due) {
   return event;
 }
 
+bool is_envelope_header(std::string_view name) {
+  return name == kEnvelopeTopic || name == kEnvelopeDue;
+}
+
 std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_t stored_ms) {
   if (!is_envelope(envelope)) { return std::nullopt; }
   std::string_view due = envelope.headers[1].value;
@@ -46,7 +50,8 @@ std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_
     return std::nullopt;
   }
   envelope.headers.erase(envelope.headers.begin(), envelope.headers.begin() + 2);
-  return DelayedEvent{.event = std::move(envelope), .due_ms = ms + (is_relative ? stored_ms : 0)};
+  return DelayedEvent{
+      .event = std::move(envelope), .due_ms = ms + (is_relative ? stored_ms : 0), .is_timed = !is_relative};
 }
 
 std::string_view destination(const wire::EventView& event) {

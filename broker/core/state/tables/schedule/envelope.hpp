@@ -20,9 +20,13 @@ namespace weir::broker {
 /// The envelope for an event. It points into `due`.
 [[nodiscard]] wire::EventView in_envelope(wire::EventView event, std::string_view due);
 
+/// Whether an envelope has this header besides those of its event.
+[[nodiscard]] bool is_envelope_header(std::string_view name);
+
 struct DelayedEvent {
   wire::EventView event;
   std::uint64_t due_ms = 0;
+  bool is_timed = false;  ///< by due_at()
 };
 /// What is in an envelope that was stored at this log time; nothing if it is malformed.
 [[nodiscard]] std::optional<DelayedEvent> open_envelope(wire::EventView envelope, std::uint64_t stored_ms);

@@ -52,6 +52,15 @@ void KeyTimers::erase(const Key& key) {
   table_.erase(key);
 }
 
+void KeyTimers::hand_over(const Queue::key_type& place, Position heir, std::uint16_t heir_partition) {
+  const auto queued = queue_.find(place);
+  if (queued == queue_.end()) { return; }
+  auto [key, timer] = *queued->second;
+  timer.position = heir;
+  timer.partition = heir_partition;
+  heir == Position{} ? erase(key) : put(key, timer);
+}
+
 bool KeyTimers::drop_cancelled(std::size_t looks) {
   for (; !cancelled_.empty(); cancelled_.pop_back()) {
     while (has_any_of(cancelled_.back())) {

@@ -57,6 +57,8 @@ class KeyTimers {
 
   void put(const Key& key, const Timer& timer);
   void erase(const Key& key);
+  /// The event at this place of the queue was removed. Its timer, if it has one, passes to `heir` or ends.
+  void hand_over(const Queue::key_type& place, Position heir, std::uint16_t heir_partition);
   /// The topic's timers are to go before the entry is applied. drop_cancelled() does that.
   void cancel(TopicId topic) { cancelled_.push_back(topic); }
   /// False: `looks` did not suffice.

@@ -11,8 +11,9 @@ namespace {
 
 constexpr std::size_t kSavedRowBytesMin = 7 * 8 + 4 + 4 + 2;
 constexpr std::size_t kCancellationBytes = 4 + 8;
-/// A bit in the saved size of the payload.
+/// Bits in the saved size of the payload.
 constexpr std::uint32_t kKeyFollows = 1U << 31U;
+constexpr std::uint32_t kIsTimed = 1U << 30U;
 
 void save_scheduled(ImageWriter& image, const Schedule::Row& row) {
   const auto& [position, event] = row;
@@ -22,7 +23,7 @@ void save_scheduled(ImageWriter& image, const Schedule::Row& row) {
   }
   image.number(event.topic);
   const bool has_key = event.key != wire::Hash128{};
-  image.number(event.payload_bytes | (has_key ? kKeyFollows : 0));
+  image.number(event.payload_bytes | (has_key ? kKeyFollows : 0) | (event.is_timed ? kIsTimed : 0));
   image.sized_text(event.name);
   if (!has_key) { return; }
   image.number(event.key.high);
@@ -41,6 +42,11 @@ std::string Schedule::name_of(const EventId& id) {
   little_endian::append(name, static_cast<std::uint16_t>(id.source.size()));
   name.append(id.source).append(id.id);
   return name;
+}
+
+EventId Schedule::id_in(std::string_view name) {
+  const std::size_t source_size = little_endian::take<std::uint16_t>(name);
+  return {.source = name.substr(0, source_size), .id = name.substr(std::min(source_size, name.size()))};
 }
 
 ScheduleBytes Schedule::bytes_of(const ScheduledEvent& event) {
@@ -109,6 +115,7 @@ void Schedule::add(Position position, ScheduledEvent event) {
   const Row& row = *rows_.emplace_hint(rows_.end(), position, std::move(event));
   const ScheduledEvent& added = row.second;
   queue_.emplace(std::pair(added.due_ms, added.number), &row);
+  if (!added.is_timed) { untimed_.emplace(std::pair(added.due_ms, added.number), &row); }
   if (!added.name.empty()) { ids_.emplace(xxh3(added.name, added.topic), position); }
   if (added.key != wire::Hash128{}) { keys_.emplace(std::pair(added.key, added.number), &row); }
   Share& share = shares_[added.topic];
@@ -151,6 +158,7 @@ ScheduledEvent Schedule::take_to_move(Position position) {
   if (!event.name.empty()) { ids_.erase({xxh3(event.name, event.topic), position}); }
   keys_.erase({event.key, event.number});
   queue_.erase({event.due_ms, event.number});
+  untimed_.erase({event.due_ms, event.number});
   return std::move(rows_.extract(row).mapped());
 }
 
@@ -226,7 +234,8 @@ bool Schedule::restore(ImageReader& image, std::size_t topic_count) {
     event.payload_bytes = image.u32();
     event.name = image.text(image.u16());
     if ((event.payload_bytes & kKeyFollows) != 0) { event.key = {.high = image.u64(), .low = image.u64()}; }
-    event.payload_bytes &= ~kKeyFollows;
+    event.is_timed = (event.payload_bytes & kIsTimed) != 0;
+    event.payload_bytes &= ~(kKeyFollows | kIsTimed);
     const bool is_next = rows_.empty() || rows_.rbegin()->first < position;
     if (!is_next || event.topic >= topic_count || event.name.size() == 1) { return false; }
     if (Share& share = shares_[event.topic]; position <= share.cancelled_to) {

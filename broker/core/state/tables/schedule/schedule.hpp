@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -40,6 +41,7 @@ struct ScheduledEvent {
   std::uint32_t payload_bytes = 0;
   std::string name;        ///< Schedule::name_of its id; empty if it has none, or its topic ignores ids
   wire::Hash128 key = {};  ///< Schedule::key_of; 0 if it has no key, or is from before Level::marks
+  bool is_timed = false;   ///< from Level::dated_lead on: it is due at a time of day, and not after a delay
 
   /// For a publish with its id.
   [[nodiscard]] wire::EventResult result(wire::Storing storing) const {
@@ -66,6 +68,8 @@ class Schedule {
 
   /// Source and id in one text.
   [[nodiscard]] static std::string name_of(const EventId& id);
+  /// The reverse. It points into `name`.
+  [[nodiscard]] static EventId id_in(std::string_view name);
   /// What `replace` goes by; 0 for an event without a key.
   [[nodiscard]] static wire::Hash128 key_of(const wire::EventView& event) {
     return event.key.empty() ? wire::Hash128{} : wire::id_hash(event.topic, event.source, event.key);
@@ -80,6 +84,8 @@ class Schedule {
   /// Both may have events of removed topics, which are no longer scheduled, until drop_cancelled() has reached them.
   [[nodiscard]] const Rows& rows() const { return rows_; }
   [[nodiscard]] const Queue& queue() const { return queue_; }
+  /// Those of queue() that are due by log time, whatever the clocks show.
+  [[nodiscard]] const Queue& untimed() const { return untimed_; }
   [[nodiscard]] bool is_cancelled(const Row& row) const;
   [[nodiscard]] bool has_cancelled() const { return cancelled_ != 0; }
   /// Null if no event is scheduled there, or with this id.
@@ -124,7 +130,7 @@ class Schedule {
   [[nodiscard]] bool restore(ImageReader& image, std::size_t topic_count);
 
  private:
-  /// A node of each of the three maps, and the allocator's rounding of the name.
+  /// A node of each of the maps, and the allocator's rounding of the name.
   static constexpr std::uint64_t kRowBytes = 256;
 
   /// The rows of one topic.
@@ -143,6 +149,7 @@ class Schedule {
   ScheduleBytes bytes_max_;
   Rows rows_;
   Queue queue_;
+  Queue untimed_;
   std::set<std::pair<std::uint64_t, Position>> ids_;               ///< by the hash of topic and name
   std::map<std::uint32_t, Share> shares_;                          ///< of topics that have rows
   std::map<std::pair<wire::Hash128, Position>, const Row*> keys_;  ///< by key and number
