@@ -80,6 +80,7 @@ class App {
 
   void tick();
   void watch_memory();
+  void watch_backlog();
   void watch_staleness();
   void on_phase(Phase phase, const std::string& why);
   void on_stop_signal(int signal);
@@ -341,6 +342,13 @@ void App::watch_memory() {
   node_->set_memory(left > config_.memory_max / 32 ? MemoryLeft::enough : MemoryLeft::none);
 }
 
+void App::watch_backlog() {
+  const Backpressure backpressure = node_->backpressure();
+  ports_->service().set_backpressure(backpressure);
+  const FreedMemory wanted = backpressure.wants_frames ? FreedMemory::kept : FreedMemory::returned;
+  asio::post(nets_.front()->context, [wanted] { treat_freed_memory(wanted); });
+}
+
 void App::watch_staleness() {
   Service& service = ports_->service();
   if (service.staleness() == Staleness::none && node_->staleness() == Staleness::none) { return; }
@@ -352,7 +360,7 @@ void App::tick() {
   node_->tick(ticker_.is_making_up() ? TickKind::made_up : TickKind::timely);
   if (ticks_to_weigh_-- == 0) {
     watch_memory();
-    ports_->service().set_backpressure(node_->backpressure());
+    watch_backlog();
     watch_staleness();
   }
   arrival_->tick();

@@ -41,6 +41,19 @@ void tell_all_arenas(const char* command) {
   if (mallctl != nullptr) { static_cast<void>(mallctl(name.c_str(), nullptr, nullptr, nullptr, 0)); }
 }
 
+/// Free extents of this size are purged at once. Versions before 5.3 have neither that rule nor the setting.
+void set_oversize_threshold(unsigned arena, std::size_t bytes) {
+  const std::string setting = "arena." + std::to_string(arena) + ".oversize_threshold";
+  static_cast<void>(mallctl(setting.c_str(), nullptr, nullptr, &bytes, sizeof bytes));
+}
+
+/// False if the allocator has no such option.
+template <class Value>
+[[nodiscard]] bool read_allocator_option(const char* name, Value& value) {
+  std::size_t size = sizeof value;
+  return mallctl != nullptr && mallctl(name, &value, &size, nullptr, 0) == 0;
+}
+
 }  // namespace
 
 std::uint64_t memory_allowed(const std::filesystem::path& root) {
@@ -72,11 +85,19 @@ void keep_freed_memory_of_thread() {
   unsigned arena = 0;
   std::size_t size = sizeof arena;
   if (mallctl == nullptr || mallctl("arenas.create", &arena, &size, nullptr, 0) != 0) { return; }
-  // Free extents of this size are purged at once. Versions before 5.3 have neither that rule nor the setting.
-  std::size_t threshold = std::numeric_limits<std::size_t>::max();
-  const std::string setting = "arena." + std::to_string(arena) + ".oversize_threshold";
-  static_cast<void>(mallctl(setting.c_str(), nullptr, nullptr, &threshold, sizeof threshold));
+  set_oversize_threshold(arena, std::numeric_limits<std::size_t>::max());
   static_cast<void>(mallctl("thread.arena", nullptr, nullptr, &arena, sizeof arena));
+}
+
+void treat_freed_memory(FreedMemory treatment) {
+  unsigned shared_arenas = 0;
+  std::size_t usual = 0;
+  if (!read_allocator_option("opt.narenas", shared_arenas) || !read_allocator_option("opt.oversize_threshold", usual)) {
+    return;
+  }
+  for (unsigned arena = 0; arena < shared_arenas; ++arena) {
+    set_oversize_threshold(arena, treatment == FreedMemory::kept ? std::numeric_limits<std::size_t>::max() : usual);
+  }
 }
 
 void give_back_idle_memory() {

@@ -9,6 +9,9 @@ Packing::Packing(const Uses& uses)
       bucket_(uses.self, uses.state, uses.disk, uses.clock, uses.life),
       packer_(uses.self.config().packs, uses.state, uses.checkpoints, uses.disk, bucket_, uses.turns, uses.clock,
               uses.life, packer_hooks()),
+      renewal_(
+          uses.state, uses.checkpoints, uses.disk, uses.clock, uses.life, [this] { return packer_.is_writing(); },
+          trouble(Blocks::node)),
       proposals_(uses.self.config().packs, uses.state, uses.replica, uses.log_time, uses.disk, bucket_, packer_,
                  uses.turns, uses.clock, uses.life, trouble()),
       backlog_(uses.self.config().packs),
@@ -27,6 +30,7 @@ Packing::Packing(const Uses& uses)
 Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
               [this] { return node_.trimming.may_have_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
+          .waits_for_runs = [this] { return renewal_.is_due_or_running(); },
           .is_behind = [this] { return backlog_.is_behind(); },
           .turn = [this] { return turn_to_build(); },
           .built = [this](const BuiltPack& pack) { comparison_.built(pack); },
@@ -89,7 +93,8 @@ void Packing::observe_backlog() {
                             node_.disk.packs() != nullptr;
   const bool has_work = node_.replica.leads() || state.shelf()->last_index < state.packs().packed_to();
   const auto if_available = has_work && !packer_.lacks_room() ? active : blocked;
-  backlog_.observe(unpacked_bytes(node_.disk, state.first_needed().prev()), is_available ? if_available : unavailable);
+  backlog_.observe(unpacked_bytes(node_.disk, state.events(), state.first_needed().prev()),
+                   is_available ? if_available : unavailable);
 }
 
 wire::PackReport Packing::report() const {

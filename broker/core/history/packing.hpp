@@ -10,6 +10,7 @@
 #include "broker/core/history/packer/pack_proposals.hpp"
 #include "broker/core/history/packer/pack_reports.hpp"
 #include "broker/core/history/packer/packer.hpp"
+#include "broker/core/history/packer/run_renewal.hpp"
 #include "broker/core/history/repair/pack_comparison.hpp"
 #include "broker/core/history/repair/pack_healing.hpp"
 #include "broker/core/history/repair/pack_serving.hpp"
@@ -54,6 +55,7 @@ class Packing {
 
   [[nodiscard]] BucketLink& bucket() { return bucket_; }
   [[nodiscard]] Packer& packer() { return packer_; }
+  [[nodiscard]] RunRenewal& renewal() { return renewal_; }
   [[nodiscard]] PackProposals& proposals() { return proposals_; }
   [[nodiscard]] PackReports& reports() { return reports_; }
   [[nodiscard]] const PackBacklog& backlog() const { return backlog_; }
@@ -75,6 +77,7 @@ class Packing {
   Uses node_;
   BucketLink bucket_;
   Packer packer_;
+  RunRenewal renewal_;
   PackProposals proposals_;
   PackBacklog backlog_;
   PackReports reports_;

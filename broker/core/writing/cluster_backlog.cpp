@@ -18,6 +18,10 @@ constexpr std::uint64_t kBacklogReportLifeUs = 3'000'000;
 void ClusterBacklog::tick() {
   const std::uint64_t now_us = clock_.steady_us();
   std::erase_if(reports_, [now_us](const auto& each) { return each.second.until_us <= now_us; });
+  const auto has_pressure = [](const auto& each) { return each.second.pressure > 0; };
+  framing_.observe({.is_behind = own_.is_behind() || std::ranges::any_of(reports_, has_pressure),
+                    .stored_bytes = state_.events().body_bytes_added()},
+                   now_us);
   if (own_.pressure() == 0 && reported_ == 0) { return; }
   reported_ = own_.pressure();
   for (const auto& [peer, row] : roster_.table()) {
@@ -33,6 +37,12 @@ void ClusterBacklog::hear(raft::NodeId member, const wire::BacklogReport& report
 }
 
 Backpressure ClusterBacklog::backpressure() const {
+  Backpressure result = limit();
+  result.wants_frames = framing_.is_on() && state_.level() >= wire::Level::framed_events;
+  return result;
+}
+
+Backpressure ClusterBacklog::limit() const {
   if (!replica_.has_begun() || (own_.pressure() == 0 && reports_.empty())) { return {}; }
   const std::array deciding{self_.id(), replica_.raft().leader(), slowest_needed()};
   const raft::NodeId slowest = std::ranges::max(deciding, {}, [this](raft::NodeId one) { return pressure_of(one); });

@@ -73,7 +73,8 @@ struct Command<wire::PublishView> : Usually {
   /// The most commits in a request (docs/design/groups.md#limits). Each may take apply a tenth of a millisecond.
   static constexpr std::size_t kCommitsMax = 16;
 
-  static std::size_t size(const Request& events) { return events.bytes().size(); }
+  static std::size_t size(const Request& events) { return events.plain_bytes(); }
+  static Level level(const Request& events) { return events.has_frames() ? Level::framed_events : wire::kLevelServed; }
   /// Clients of weir.bin.v1 build their requests themselves.
   static std::optional<wire::Refused> validate(const Request& events) {
     if (events.is_batch() && events.request(0).commits.size() > kCommitsMax) {
@@ -125,7 +126,7 @@ struct Command<wire::PublishView> : Usually {
   }
   static raft::Bytes encode_forwarded(const Request& events) { return events.bytes(); }
   static Forwarded decode_forwarded(const wire::Forward& forward) {
-    auto events = wire::PublishView::verify(forward.request);
+    auto events = wire::PublishView::verify_framed(forward.request);
     if (!events) { return std::unexpected(std::move(events.error().text)); }
     if (events->request_count() != 1 || command(*events) != forward.command) {
       return std::unexpected("a forwarded write must be one request of its kind");
@@ -211,6 +212,7 @@ struct Command<wire::GroupChange>
     for (const auto& pattern : change.patterns) { bytes += kFixedBytes + pattern.size(); }
     return bytes;
   }
+  static Level level(const Request& change) { return std::max(change.level(), wire::kLevelServed); }
   static bool names_credential(const Request& change) {
     if (change.action != wire::GroupAction::put && change.action != wire::GroupAction::create) { return false; }
     return values::is_credential(change.group) || std::ranges::any_of(change.patterns, values::is_credential) ||
@@ -243,8 +245,13 @@ struct Command<wire::TokenChange>
     for (const auto& grant : change.grants) { bytes += kGrantBytes + grant.pattern.size(); }
     return bytes;
   }
+  static Level level(const Request& change) {
+    return change.action == wire::TokenAction::replace ? Level::declarations : wire::kLevelServed;
+  }
+  /// A full disk must not keep anybody from taking rights away.
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {
-    return change.action == wire::TokenAction::remove || change.is_revocation() ? DiskUse::urgent : DiskUse::change;
+    const bool creates = change.action == wire::TokenAction::create || change.action == wire::TokenAction::create_first;
+    return creates ? DiskUse::change : DiskUse::urgent;
   }
   /// A token that was removed in between would be back.
   static Repeatable repeatable(const Request& /*change*/, const Topics& /*topics*/) { return Repeatable::no; }

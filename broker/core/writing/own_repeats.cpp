@@ -51,11 +51,11 @@ constexpr std::size_t kSchedulingBytesMax = std::size_t{8} << 20U;
   return names;
 }
 
-void put_right_by(const PackedIds& found, std::uint64_t number, wire::Outcome& outcome) {
+/// `found` has the rows that an earlier try has made.
+void put_right_by(const PackedIds& found, wire::Outcome& outcome) {
   std::set<Position> stored;
   for (const auto& [hash, rows] : found) {
     for (const PackedId& row : rows) {
-      if (row.request_number != number) { continue; }
       auto* const claimed = std::get_if<wire::Claimed>(&outcome);
       if (claimed != nullptr && row.kind == storage::packs::IdKind::claim) {
         claimed->state = wire::ClaimState::claimed_now;
@@ -139,11 +139,13 @@ void OwnRepeats::answer_by_packs(WriteJob job, wire::Outcome outcome) {
     job.answer(std::move(outcome));
     return;
   }
-  packs_.ids(std::move(names), [job = std::move(job), outcome = std::move(outcome)](
-                                   const std::expected<PackedIds, ReadError>& found) mutable {
-    if (found) { put_right_by(*found, job.log_number, outcome); }
-    job.answer(std::move(outcome));
-  });
+  const std::uint64_t number = job.log_number;
+  packs_.ids_of_request(
+      std::move(names), number,
+      [job = std::move(job), outcome = std::move(outcome)](const std::expected<PackedIds, ReadError>& found) mutable {
+        if (found) { put_right_by(*found, outcome); }
+        job.answer(std::move(outcome));
+      });
 }
 
 std::optional<raft::Index> OwnRepeats::earlier_entry(const WriteJob& job, const wire::Outcome& outcome) const {

@@ -28,19 +28,16 @@ constexpr std::size_t kPassingBytesMax = 4096;
 
 /// Whether it is a tombstone, a staged batch of those, the last event of a topic that exists, or a dead letter.
 [[nodiscard]] bool ends_something(const StateView& state, const wire::PublishView& events, std::uint32_t ordinal) {
-  const auto is_tombstone = [](const wire::EventView& each) {
-    return wire::is_tombstone(each.content_type, each.body);
-  };
-  const wire::EventView event = events.event(ordinal);
-  if (const auto staged = event.topic == kStagingTopic ? open_staged(event) : std::nullopt) {
+  const std::string_view topic = events.topic(ordinal);
+  if (const auto staged = topic == kStagingTopic ? open_staged(events.event(ordinal)) : std::nullopt) {
     return std::ranges::all_of(std::views::iota(0U, staged->records.event_count()),
-                               [&](std::uint32_t record) { return is_tombstone(staged->records.event(record)); });
+                               [&](std::uint32_t record) { return staged->records.is_tombstone(record); });
   }
   const auto has_its_letters_there = [&](const wire::GroupPosition& commit) {
     const Group* const group = state.groups().find(commit.group);
-    return group != nullptr && group->dead_letters.topic == destination(event);
+    return group != nullptr && group->dead_letters.topic == destination(events, ordinal);
   };
-  return is_tombstone(event) || (events.mark(ordinal, values::kLastMark) && state.topics().find_live(event.topic)) ||
+  return events.is_tombstone(ordinal) || (events.mark(ordinal, values::kLastMark) && state.topics().find_live(topic)) ||
          (events.event_count() == 1 && std::ranges::any_of(events.request(0).commits, has_its_letters_there));
 }
 
@@ -60,7 +57,7 @@ constexpr std::size_t kPassingBytesMax = 4096;
   columns.expectation_topics = {kScheduleTopic};
   columns.expectation_next = next;
   const wire::PublishColumns* const only = &columns;
-  return wire::PublishView::verify(wire::write_publish({&only, 1}, 0)).value();
+  return wire::PublishView::verify_framed(wire::write_publish({&only, 1}, 0)).value();
 }
 
 }  // namespace
@@ -126,12 +123,12 @@ std::uint64_t QuotaGate::size_of(const wire::PublishView& events, std::uint32_t 
 }
 
 QuotaGate::Demand QuotaGate::demand_of(const wire::PublishView& events, std::uint32_t ordinal) const {
-  const wire::EventView event = events.event(ordinal);
   const std::uint64_t size = size_of(events, ordinal);
   if (size <= kPassingBytesMax && ends_something(state_, events, ordinal)) {
     return {.bytes = size, .needs_room = false};
   }
-  const auto delayed = events.mark(ordinal, values::kReplaceMark) ? open_envelope(event, 0) : std::nullopt;
+  const auto delayed =
+      events.mark(ordinal, values::kReplaceMark) ? open_envelope(events.event(ordinal), 0) : std::nullopt;
   const Schedule::Row* const replaced = delayed ? state_.schedule().find(Schedule::key_of(delayed->event)) : nullptr;
   if (replaced == nullptr) { return {.bytes = size}; }
   const std::uint64_t more = size - std::min<std::uint64_t>(size, replaced->second.payload_bytes);

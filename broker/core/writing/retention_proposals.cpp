@@ -20,7 +20,9 @@ void RetentionProposals::applied(const DecodedEntry& entry, const Applied& appli
   }
   if (const auto* changed = entry.topic()) {
     for (const auto& change : changed->changes) {
-      if (change.is_of_pattern()) { watch_.changed_under(change.topic.substr(0, change.topic.find('*'))); }
+      if (change.is_of_pattern() && change.action != wire::TopicAction::remove_events) {
+        watch_.changed_under(change.topic.substr(0, change.topic.find('*')));
+      }
       watch_.changed_whole(change.topic);
     }
     // Replayed dead letters follow the settings of the dead-letter topic.

@@ -40,7 +40,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       hooks_(std::move(hooks)),
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
-      cluster_backlog_(self, roster, replica, backlog, network, clock),
+      cluster_backlog_(self, state, roster, replica, backlog, network, clock),
       quota_gate_(state, self.config().looks_per_turn),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
@@ -308,8 +308,9 @@ void Writes::give_back(WriteJob job) {
 bool Writes::receive(raft::NodeId peer, const wire::Forward& forward) {
   auto answer = scope().guard([this, peer, number = forward.number, nonce = forward.boot_nonce](wire::Outcome outcome) {
     // If this answer is lost, the forwarder notices by its deadline.
-    static_cast<void>(
-        network_.send(peer, wire::ForwardReply{.number = number, .boot_nonce = nonce, .outcome = std::move(outcome)}));
+    wire::ForwardReply reply{
+        .number = number, .boot_nonce = nonce, .outcome = std::move(outcome), .applied = state_.applied_index()};
+    static_cast<void>(network_.send(peer, std::move(reply)));
   });
   HandOver from{.origin = Origin::forwarded,
                 .log_number = wire::request_number(forward.boot_nonce, forward.number),

@@ -401,7 +401,11 @@ TEST(Bucket, APackThatIsGivenUpBecomesAGapInItsTopics) {
   const FromCursor start{.epoch = one.node->status().epoch, .position = Position{1}};
   EXPECT_THAT(one.read({"t"}, start), ElementsAre("gap to 3", testing::StartsWith("t 2 4")));
   EXPECT_THAT(one.read({"other"}), SizeIs(1));
-  one.pass_until([&one] { return one.shelf().packs.size() == 2 && one.status().bad_packs.empty(); });
+  one.pass_until([&one] { return one.status().bad_packs.empty(); });
+  EXPECT_EQ(one.find_id({.topic = "t", .source = {}, .id = "3"}), "published_before 1@3") << "the ids were not lost";
+  one.clock.pass_ms(kRetainedWindowMsMin);
+  one.write(wire::TopicChange{.topic = "t", .settings = {}});
+  one.pass_until([&one] { return one.shelf().packs.size() == 2; });
 }
 
 // --- the archive

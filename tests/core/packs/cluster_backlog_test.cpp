@@ -72,5 +72,19 @@ TEST_F(BacklogOfOthers, AReportEndsUnlessItIsRepeatedAndAStrangersIsIgnored) {
   EXPECT_EQ(limit(), 0U);
 }
 
+TEST_F(BacklogOfOthers, OfAnyMemberMakesANodeFrameBatchesOnceTheLevelAllowsIt) {
+  reports("n3", 1);
+  three_.tick(21);
+  EXPECT_FALSE(three_.node->backpressure().wants_frames) << "no LEVEL entry is applied";
+  three_.lead();
+  reports("n3", 1);
+  pass_ms(250);
+  EXPECT_TRUE(three_.node->backpressure().wants_frames);
+  EXPECT_EQ(limit(), 0U);
+  reports("n3", 0);
+  pass_ms(3'500);
+  EXPECT_FALSE(three_.node->backpressure().wants_frames);
+}
+
 }  // namespace
 }  // namespace weir::broker::test

@@ -155,7 +155,8 @@ TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
     request.events.push_back({.topic = "t", .id = std::to_string(i), .body = std::move(body)});
   }
   for (const bool is_behind : {false, true}) {
-    PackedNode one;
+    // A pack of version 1 can be made again from its rows.
+    PackedNode one([](NodeConfig& config) { config.level_known = wire::kLevelServed; });
     one.log_bytes = PackLimits{}.log_bytes + PackLimits{}.segment_bytes * (is_behind ? 2 : 0);
     one.pass_ms(400);
     one.publish(request);

@@ -164,6 +164,7 @@ TEST(Packs, ClaimsEndWithTheAgeOfTheBroker) {
   one.write(claim);
   one.pack_all();
   EXPECT_THAT(one.find_id(claim), HasSubstr("claimed_before"));
+  one.clock.pass_ms(kRetainedWindowMsMin);
   one.pass_ms(25'000);
   EXPECT_EQ(one.find_id(claim), "unknown");
   EXPECT_THAT(one.state().packs().rows(), IsEmpty());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/core/tasks/lane.hpp"
+#include "raft/check.hpp"
 
 namespace weir::broker {
 namespace {
@@ -50,25 +51,39 @@ void Erasure::tick() {
     round_ = Round{.erase_to = table.erase_to(), .entry = table.erase_entry(), .begun_us = clock_.steady_us()};
   }
   needs_cut_to_ = {};
-  // Packing goes on meanwhile. Only the removal of files would cut a backup off.
-  const bool is_held_up = wait_for_backup();
-  const bool may_remove = find_replaced_packs() && !is_held_up;
+  watch_backups();
+  find_replaced_packs();
   const auto last = last_delta();
   if (!last) { return; }
-  // A checkpoint goes with the file of its entry, and a file goes only when all of it is packed.
-  const bool is_file_gone = disk_.first_index() > *last;
-  const auto log_from = is_file_gone ? disk_.first_index() : end_of_file(*last);
-  // The states of checkpoints before the ERASE entry have the reasons that it has erased.
-  const bool is_snapshot_clean = disk_.snapshot_index() >= std::max(last->next(), round_->entry);
-  if (!log_from) {
-    trimming_.end_file();
-  } else if (state_.first_needed() < *log_from) {
-    needs_cut_to_ = log_from->prev();
-  } else if (may_remove && is_file_gone && is_snapshot_clean && !has_replaced_packs()) {
-    finish();
-  } else if (may_remove) {
-    drop_files(*last, *log_from);
+  const auto log_from = disk_.first_index() > *last ? disk_.first_index() : end_of_file(*last);
+  switch (next_step(*last, log_from)) {
+    case Step::end_file:
+      return trimming_.end_file();
+    case Step::pack:
+      needs_cut_to_ = log_from.value().prev();
+      return;
+    case Step::wait:
+      return;
+    case Step::drop_files:
+      return drop_files(*last, log_from.value());
+    case Step::finish:
+      return finish(*last);
   }
+}
+
+/// A checkpoint goes with the file of its entry, and a file goes only when all of it is packed. Packing goes on during
+/// a backup. Only the removal of files would cut that off.
+Erasure::Step Erasure::next_step(raft::Index last_delta, std::optional<raft::Index> log_from) const {
+  if (!log_from) { return Step::end_file; }
+  if (state_.first_needed() < *log_from) { return Step::pack; }
+  if (!round_->replaced || round_->waits_for_backup) { return Step::wait; }
+  return uses_only_clean_files(last_delta) ? Step::finish : Step::drop_files;
+}
+
+bool Erasure::uses_only_clean_files(raft::Index last_delta) const {
+  // The states of checkpoints before the ERASE entry have the reasons that it has erased.
+  const bool is_snapshot_clean = disk_.snapshot_index() >= std::max(last_delta.next(), round_->entry);
+  return disk_.first_index() > last_delta && is_snapshot_clean && !has_replaced_packs();
 }
 
 std::uint64_t Erasure::busy_ms() const {
@@ -76,15 +91,14 @@ std::uint64_t Erasure::busy_ms() const {
   return ((clock_.steady_us() - round_->begun_us) / 1000) + (round_->is_late_for_backup ? allowed_ms_ : 0);
 }
 
-bool Erasure::wait_for_backup() {
+void Erasure::watch_backups() {
   Round& round = *round_;
-  const bool waits = trimming_.serves_download();
-  const bool is_late = waits && (clock_.steady_us() - round.begun_us) / 1000 > allowed_ms_;
+  round.waits_for_backup = trimming_.serves_download();
+  const bool is_late = round.waits_for_backup && (clock_.steady_us() - round.begun_us) / 1000 > allowed_ms_;
   if (is_late) { round.no_backups_until_us = clock_.steady_us() + kNoBackupsUs; }
   if (!std::exchange(round.is_late_for_backup, is_late) && is_late) {
     life_.notice(std::string(kErasureLateForBackup));
   }
-  return waits;
 }
 
 /// Once that checkpoint is gone, the next one would be taken for it. So later checkpoints remember which it was.
@@ -108,11 +122,9 @@ std::optional<raft::Index> Erasure::end_of_file(raft::Index index) const {
 }
 
 /// A pack that is no longer wanted may still be on its way into the store. So this waits for its turn in that lane.
-bool Erasure::find_replaced_packs() {
-  if (round_->replaced) { return true; }
-  if (state_.needs().built_to < round_->entry.value || waits_for_merge_of_older(state_, round_->entry)) {
-    return false;
-  }
+void Erasure::find_replaced_packs() {
+  if (round_->replaced) { return; }
+  if (state_.needs().built_to < round_->entry.value || waits_for_merge_of_older(state_, round_->entry)) { return; }
   waits_for_disk_ = true;
   in_lane(
       disk_, Lane::building, [] { return std::expected<void, storage::Error>(); },
@@ -124,7 +136,6 @@ bool Erasure::find_replaced_packs() {
           if (file->number() < round.entry.value) { round.replaced->push_back(file->number()); }
         }
       }));
-  return false;
 }
 
 bool Erasure::has_replaced_packs() const {
@@ -142,12 +153,14 @@ void Erasure::drop_files(raft::Index last_delta, raft::Index log_from) {
   if (!trimming_.advance_snapshot(suffices)) { checkpoints_.release_deltas_before(log_from); }
 }
 
-void Erasure::finish() {
+void Erasure::finish(raft::Index last_delta) {
   if (!std::exchange(round_->is_finishing, true)) { round_->no_backups_until_us = clock_.steady_us() + kNoBackupsUs; }
   waits_for_disk_ = true;
-  disk_.erase_dropped(scope().guard([this](const std::expected<bool, storage::Error>& erased) {
+  disk_.erase_dropped(scope().guard([this, last_delta](const std::expected<bool, storage::Error>& erased) {
     waits_for_disk_ = false;
     if (erased && *erased) {
+      WEIR_CHECK(last_delta >= round_->erase_to && round_->erase_to > erased_to_, last_delta, round_->erase_to);
+      WEIR_CHECK(uses_only_clean_files(last_delta), last_delta, disk_.first_index(), disk_.snapshot_index());
       erased_to_ = std::exchange(round_, std::nullopt)->erase_to;
       life_.progress("what was removed up to log entry " + std::to_string(erased_to_.value) +
                      " is erased from this node's disk");

@@ -46,22 +46,35 @@ class Erasure : public Task {
     std::uint64_t begun_us = 0;
     /// The packs that entries up to `entry` have replaced, and that are still in the store. Empty = not known yet.
     std::optional<std::vector<std::uint64_t>> replaced = std::nullopt;
+    bool waits_for_backup = false;
     bool is_late_for_backup = false;
     bool is_finishing = false;
     std::uint64_t no_backups_until_us = 0;
   };
 
+  /// What is left to do, in this order.
+  enum class Step : std::uint8_t {
+    end_file,    ///< the log file with the last delta is still in use
+    pack,        ///< the state needs entries of that file
+    wait,        ///< for packs to be built, or for a backup
+    drop_files,  ///< log files, checkpoints or replaced packs are left
+    finish,      ///< only dropped files may be
+  };
+
+  /// `log_from` is the first entry behind the file of `last_delta`; empty while that is in use.
+  [[nodiscard]] Step next_step(raft::Index last_delta, std::optional<raft::Index> log_from) const;
+  /// Whether all files that this node uses were written without what was removed.
+  [[nodiscard]] bool uses_only_clean_files(raft::Index last_delta) const;
   /// The last checkpoint whose delta may hold what was removed. Empty: it is yet to be taken.
   [[nodiscard]] std::optional<raft::Index> last_delta();
   /// The first entry behind the file that has this one. Empty: the file is still in use.
   [[nodiscard]] std::optional<raft::Index> end_of_file(raft::Index index) const;
-  /// False until all packs that were ordered before the ERASE entry are built, and Round::replaced is known.
-  [[nodiscard]] bool find_replaced_packs();
+  /// Sets Round::replaced, once all packs that were ordered before the ERASE entry are built.
+  void find_replaced_packs();
   [[nodiscard]] bool has_replaced_packs() const;
-  /// Returns whether it must.
-  [[nodiscard]] bool wait_for_backup();
+  void watch_backups();
   void drop_files(raft::Index last_delta, raft::Index log_from);
-  void finish();
+  void finish(raft::Index last_delta);
 
   std::uint64_t allowed_ms_;
   const LocalState& state_;

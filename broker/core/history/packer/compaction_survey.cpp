@@ -89,7 +89,8 @@ void CompactionSurvey::begin_pass() {
 
 bool CompactionSurvey::is_surveyed(const OpenPack::Slice& slice) const {
   const RuleCopy::Named* const topic = rules_->find(slice.topic);
-  return topic != nullptr && (topic->is_compacted || (topic->has_erased_keys && rewrite_ == Rewrite::any_gone)) &&
+  return topic != nullptr &&
+         (topic->is_compacted || topic->usage || (topic->has_erased_keys && rewrite_ == Rewrite::any_gone)) &&
          slice.last_offset >= rules_->first_offset(slice);
 }
 

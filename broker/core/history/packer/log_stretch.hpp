@@ -11,9 +11,17 @@
 
 namespace weir::broker {
 
+/// How the events of the log reach a pack.
+enum class Grouping : std::uint8_t {
+  /// As those of other packs do. A merge must come out the same whether a member has its inputs as packs or in the log.
+  single_events = 1,
+  spans = 2,  ///< for a cut of version 2, which copies frames
+};
+
 /// Returns about how many bytes of the log the stretch has. Requires a durable checkpoint at or behind its end.
 [[nodiscard]] std::expected<std::uint64_t, storage::Error> add_stretch(const storage::LogStore& store,
-                                                                       const PackRow& row, PackContent& content);
+                                                                       const PackRow& row, Grouping grouping,
+                                                                       PackContent& content);
 
 /// What a cut may take.
 struct CutLimits {

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "broker/core/history/objects/pack_objects.hpp"
-#include "broker/core/history/packer/log_stretch.hpp"
 #include "broker/core/history/packer/pack_room.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 
@@ -29,13 +28,13 @@ namespace {
 }
 
 [[nodiscard]] PackResult<PackDraft> with_checked_file(PackDraft draft, raft::Bytes bytes) {
-  auto file = storage::packs::CheckedPack::of(draft.row.number, std::move(bytes));
+  auto file = storage::packs::CheckedPack::of(draft.row.number, std::move(bytes), storage::packs::CopiedFrames::trust);
   if (!file) { return new_file_failed(std::move(file.error())); }
   draft.file = *std::move(file);
   return draft;
 }
 
-[[nodiscard]] PackResult<storage::IdRuns> runs_with(const BuiltPack& pack, std::span<const storage::IdKey> keys,
+[[nodiscard]] PackResult<storage::IdRuns> runs_with(const BuiltPack& pack, std::span<const storage::KeyedPlace> keys,
                                                     const Shelf& shelf, storage::PackStore& store) {
   // The keys of what was on the shelf are in the runs already.
   if (pack.row.last_index <= shelf.last_index) { return shelf.runs; }
@@ -51,8 +50,13 @@ namespace {
 
 }  // namespace
 
-PackDrafting::PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, int zstd_level)
-    : draft_{.row = row, .relief = relief}, copy_(std::move(rules)), zstd_level_(zstd_level) {
+storage::packs::PackVersion pack_version_at(const StateView& state, raft::Index index) {
+  const auto since = state.level_since(wire::Level::span_packs);
+  return since && *since <= index ? storage::packs::PackVersion::spans : storage::packs::PackVersion::rows;
+}
+
+PackDrafting::PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, PackFormat format)
+    : draft_{.row = row, .relief = relief}, copy_(std::move(rules)), format_(format) {
   for (std::size_t place = shelf.packs.first_with(&PackRow::first_index, row.first_index);
        place < shelf.packs.size() && shelf.packs[place].row.last_index <= row.last_index; ++place) {
     inputs_.push_back(shelf.packs[place]);
@@ -68,7 +72,7 @@ PackDrafting::PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rule
 std::optional<PackResult<PackDraft>> PackDrafting::operator()(const storage::LogStore& log) {
   if (copy_) {
     rules_ = std::make_unique<const PackRules>(*std::exchange(copy_, std::nullopt));
-    content_ = std::make_unique<PackContent>(*rules_);
+    content_ = std::make_unique<PackContent>(*rules_, format_.version);
   }
   if (next_input_ == inputs_.size()) { return finish(log); }
   const BuiltPack& input = inputs_[next_input_];
@@ -83,12 +87,12 @@ PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
   const auto rules = std::move(rules_);
   const auto content = std::move(content_);
   if (in_log_) {
-    const auto added = add_stretch(log, *in_log_, *content);
+    const auto added = add_stretch(log, *in_log_, format_.grouping, *content);
     if (!added) { return failed_in(nullptr, added.error()); }
     draft_.logged_bytes = *added;
   }
   if (content->is_empty()) { return std::move(draft_); }
-  auto encoded = content->encode(draft_.row, zstd_level_);
+  auto encoded = content->encode(draft_.row, format_.zstd_level);
   if (!encoded) { return failed_in(nullptr, std::move(encoded.error())); }
   draft_.facts = encoded->facts;
   draft_.keys = std::move(encoded->keys);

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/core/history/packer/log_stretch.hpp"
 #include "broker/core/history/packer/pack_content.hpp"
 #include "storage/packs/pack_check.hpp"
 
@@ -28,17 +29,26 @@ struct PackDraft {
   Relief relief = Relief::none;
   PackFacts facts{};
   std::optional<storage::packs::CheckedPack> file{};  ///< empty if nothing was retained
-  std::vector<storage::IdKey> keys{};                 ///< if there are none, the runs take them from the file
+  std::vector<storage::KeyedPlace> keys{};            ///< if there are none, the runs take them from the file
   // As in PackInputs:
   std::uint64_t input_pack_bytes = 0;
   std::uint64_t logged_bytes = 0;
 };
 
+/// How a pack is written. Only the level of compression may differ between members.
+struct PackFormat {
+  storage::packs::PackVersion version = storage::packs::PackVersion::rows;
+  Grouping grouping = Grouping::single_events;
+  int zstd_level = storage::packs::kZstdLevel;
+};
+/// The version follows the feature level at the entry that ordered the pack, however late it is built.
+[[nodiscard]] storage::packs::PackVersion pack_version_at(const StateView& state, raft::Index index);
+
 /// Makes a draft, in steps: the part of its stretch that is on the shelf comes from those packs, and the rest from the
 /// log.
 class PackDrafting {
  public:
-  PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, int zstd_level);
+  PackDrafting(const PackRow& row, const Shelf& shelf, RuleCopy rules, Relief relief, PackFormat format);
 
   /// Adds one pack, or all that is left. Empty: there is more. It can be called again after `evicted`.
   [[nodiscard]] std::optional<PackResult<PackDraft>> operator()(const storage::LogStore& log);
@@ -50,7 +60,7 @@ class PackDrafting {
   std::vector<BuiltPack> inputs_;
   std::optional<PackRow> in_log_;  ///< the part of the stretch behind the shelf
   std::optional<RuleCopy> copy_;
-  int zstd_level_;
+  PackFormat format_;
   // Made by the first step:
   std::unique_ptr<const PackRules> rules_;
   std::unique_ptr<PackContent> content_;

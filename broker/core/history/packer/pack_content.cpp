@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
-#include "broker/core/history/shelf/pack_keys.hpp"
+#include "raft/check.hpp"
 #include "storage/packs/id_order.hpp"
 #include "storage/prefetch.hpp"
 #include "values/partition_name.hpp"
@@ -81,31 +81,66 @@ void PackContent::add(const storage::packs::Event& event) {
       rules_.compacted().contains(event.position)) {
     return;
   }
-  if (topic.events.empty()) {
-    ++facts_.topics;
-    keys_.push_back(key_of_topic(topic.name));
-  }
   ++facts_.events;
   facts_.weight += weight_of(event);
   topic.events.push_back(arena_.copy_value(event));
 }
 
-void PackContent::add(const storage::packs::Id& id) {
-  if (rules_.keeps(id)) { add_kept(id, key_of_id(id)); }
+Offset PackContent::first_retained(std::string_view topic, Position position) {
+  const OfTopic& known = topic_named(topic);
+  return position <= known.created_after ? Offset{kNumberLimit} : known.first_retained;
 }
 
-void PackContent::add_kept(const storage::packs::Id& id, storage::IdKey key) {
+void PackContent::add_kept(std::string_view topic, const LoggedSpan& span, std::span<const storage::IdKey> keys) {
+  topic_named(topic).spans.push_back(span);
+  facts_.events += span.count;
+  facts_.ids += keys.size();
+  const storage::IdPlace place = place_in_pack({.topic = topic, .log_index = span.entry->index});
+  for (const storage::IdKey key : keys) { keys_.push_back({.key = key, .place = place}); }
+}
+
+void PackContent::add(const storage::packs::Id& id, IdForm form) {
+  if (rules_.keeps(id)) { add_kept(id, key_of_id(id, form), form); }
+}
+
+void PackContent::add_kept(const storage::packs::Id& id, storage::IdKey key, IdForm form) {
   using storage::packs::IdKind;
-  topic_named(values::whole_topic(id.topic)).ids.push_back(arena_.copy_value(id));
-  keys_.push_back(key);
+  const bool has_spans = version_ == storage::packs::PackVersion::spans;
+  WEIR_CHECK(has_spans || form == IdForm::text);
+  keys_.push_back({.key = key, .place = place_in_pack(id)});
   ++facts_.ids;
+  if (has_spans && id.kind == IdKind::event) { return add_event_id(id, key, form); }
+  const storage::packs::Id* const row = has_spans ? hashed_copy(id, key, form) : arena_.copy_value(id);
+  topic_named(values::whole_topic(id.topic)).ids.push_back(row);
   if (id.kind == IdKind::event) { return; }
   ++facts_.other_ids;
-  facts_.weight += kRowWeight + text_bytes(id);
-  if (id.kind != IdKind::batch_key) {
+  facts_.weight += kRowWeight + text_bytes(*row);
+  if (id.kind == IdKind::claim || id.kind == IdKind::release) {
     facts_.first_claim_ms = facts_.last_claim_ms == 0 ? id.time_ms : std::min(facts_.first_claim_ms, id.time_ms);
     facts_.last_claim_ms = std::max(facts_.last_claim_ms, id.time_ms);
   }
+}
+
+void PackContent::add_event_id(const storage::packs::Id& id, storage::IdKey key, IdForm form) {
+  OfTopic& topic = topic_named(id.topic);
+  if (const std::size_t event = topic.event_of(id); event < topic.events.size()) {
+    WEIR_CHECK(!id.content_digest.empty(), id.topic, id.offset);
+    topic.event_ids.resize(std::max(topic.event_ids.size(), event + 1));
+    topic.event_ids[event] = arena_.copy_value(id);
+    return;
+  }
+  topic.loose_ids.push_back(hashed_copy(id, key, form));
+  ++facts_.loose_ids;
+  facts_.weight += kRowWeight + text_bytes(*topic.loose_ids.back());
+}
+
+const storage::packs::Id* PackContent::hashed_copy(storage::packs::Id id, storage::IdKey key, IdForm form) {
+  if (form == IdForm::text) {
+    const HashedName name = hashed_name(storage::packs::id_digest(id.topic, id.source, id.id), key);
+    id.source = {};
+    id.id = hold(std::string_view(name.data(), name.size()));
+  }
+  return arena_.copy_value(id);
 }
 
 storage::packs::Event PackContent::held_copy(storage::packs::Event event) {
@@ -136,44 +171,77 @@ PackResult<void> PackContent::add_pack(const BuiltPack& pack) {
       if (!compacted.contains(event.position)) { add(compacted.empty() ? event : held_copy(event)); }
     }
   }
-  const auto ids = open_ids(pack);
-  if (!ids) { return std::unexpected(ids.error()); }
-  for (std::size_t number = 0; number < ids->block_count(); ++number) {
-    const auto block = ids->block(number);
-    if (!block) { return failed_in(pack.file, block.error()); }
+  const auto reader = open_built(pack);
+  if (!reader) { return std::unexpected(reader.error()); }
+  auto added = each_packed_id(*reader, [this](const storage::packs::Rows<storage::packs::Id>& block, IdForm form) {
     const std::uint64_t before = facts_.ids;
-    for (const storage::packs::Id& id : block->rows) { add(id); }
-    if (facts_.ids > before) { hold(block->blocks.front()); }
-  }
+    for (const storage::packs::Id& id : block.rows) { add(id, form); }
+    if (facts_.ids > before) { hold(block.blocks.front()); }
+  });
+  if (!added) { return failed_in(pack.file, std::move(added.error())); }
   return {};
 }
 
 // --- what becomes of it
 
-bool PackContent::OfTopic::has(Offset offset) const {
-  if (events.empty() || offset < events.front()->offset || offset > events.back()->offset) { return false; }
-  const bool has_holes = events.back()->offset - events.front()->offset >= events.size();
-  return !has_holes || std::ranges::binary_search(events, offset, {}, &storage::packs::Event::offset);
+std::size_t PackContent::OfTopic::event_of(const storage::packs::Id& id) const {
+  if (events.empty() || id.offset < events.front()->offset || id.offset > events.back()->offset) {
+    return events.size();
+  }
+  // Ids mostly belong to the last events, and those mostly have no holes between them.
+  const std::uint64_t later = events.back()->offset - id.offset;
+  if (later < events.size() && events[events.size() - 1 - later]->offset == id.offset) {
+    return events.size() - 1 - later;
+  }
+  const auto found = std::ranges::lower_bound(events, id.offset, {}, &storage::packs::Event::offset);
+  return (*found)->offset == id.offset ? static_cast<std::size_t>(found - events.begin()) : events.size();
 }
 
 void PackContent::count_if_loose(const storage::packs::Id& id) {
-  if (id.kind != storage::packs::IdKind::event || topic_named(id.topic).has(id.offset)) { return; }
+  if (id.kind != storage::packs::IdKind::event) { return; }
+  if (const OfTopic& topic = topic_named(id.topic); topic.event_of(id) < topic.events.size()) { return; }
   ++facts_.loose_ids;
   facts_.weight += kRowWeight + text_bytes(id);
 }
 
 /// The sort key of an id begins with its whole topic and a zero byte, which no name has. So ids are sorted topic by
 /// topic.
-PackContent::Written PackContent::write_rows(storage::packs::PackWriter& writer) {
+PackContent::Written PackContent::write_rows(storage::packs::PackWriter& writer, raft::Index last_index) {
   std::vector<OfTopic*> sorted;
   sorted.reserve(topics_.size());
   for (auto& [name, topic] : topics_) { sorted.push_back(&topic); }
   std::ranges::sort(sorted, {}, &OfTopic::name);
-  for (const OfTopic* const topic : sorted) {
-    if (auto written = write_scattered(writer, topic->events); !written) { return written; }
+  const bool has_spans = version_ == storage::packs::PackVersion::spans;
+  for (OfTopic* const topic : sorted) {
+    auto written = has_spans ? write_spans(writer, *topic) : write_scattered(writer, topic->events);
+    if (!written) { return written; }
+    if (topic->events.empty() && topic->spans.empty()) { continue; }
+    ++facts_.topics;
+    keys_.push_back({.key = key_of_topic(topic->name), .place = {.log_index = last_index, .ordinal = kAnywhere}});
   }
   for (OfTopic* const topic : sorted) {
     if (auto written = write_ids(writer, topic->ids); !written) { return written; }
+  }
+  return {};
+}
+
+PackContent::Written PackContent::write_spans(storage::packs::PackWriter& writer, OfTopic& topic) {
+  topic.event_ids.resize(topic.events.size());
+  for (std::size_t i = 0; i < topic.events.size(); ++i) {
+    prefetch_after(topic.events, i);
+    if (auto added = writer.add(span_of(*topic.events[i], topic.event_ids[i])); !added) { return added; }
+  }
+  for (std::size_t i = 0; i < topic.spans.size(); ++i) {
+    if (i + kRowsAhead < topic.spans.size()) { prefetch_span(topic.spans[i + kRowsAhead]); }
+    const storage::packs::EventSpan span = span_columns_.of(topic.name, topic.spans[i]);
+    facts_.weight += (span.count * kRowWeight) + text_bytes(span);
+    if (auto added = writer.add(span); !added) { return added; }
+  }
+  if (!std::ranges::is_sorted(topic.loose_ids, {}, &storage::packs::Id::offset)) {
+    std::ranges::sort(topic.loose_ids, {}, &storage::packs::Id::offset);
+  }
+  for (const storage::packs::Id* const id : topic.loose_ids) {
+    if (auto added = writer.add_loose(*id); !added) { return added; }
   }
   return {};
 }
@@ -196,8 +264,11 @@ std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const Pa
     return Written();
   };
   storage::packs::PackWriter writer(
-      {.number = row.number, .first_index = row.first_index, .last_index = row.last_index}, append, zstd_level);
-  if (auto written = write_rows(writer); !written) { return std::unexpected(std::move(written.error())); }
+      {.number = row.number, .first_index = row.first_index, .last_index = row.last_index}, append, zstd_level,
+      version_);
+  if (auto written = write_rows(writer, row.last_index); !written) {
+    return std::unexpected(std::move(written.error()));
+  }
   const auto trailer = writer.finish();
   if (!trailer) { return std::unexpected(trailer.error()); }
   facts_.content_digest = trailer->content_digest();
@@ -205,6 +276,7 @@ std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const Pa
   last_topic_ = nullptr;
   topics_.clear();
   held_.clear();
+  entries_.clear();
   arena_ = Arena();
   return Encoded{.facts = facts_, .bytes = joined(blocks), .keys = std::move(keys_)};
 }

@@ -33,15 +33,22 @@ constexpr std::size_t kForgottenPerCut = 32'768;
   });
 }
 
-/// Whether an erasure must read events to find out which go.
-[[nodiscard]] bool erases_by_key(const LocalState& state) {
-  return state.topics().has_compacted() || !state.tables().erased_keys.rows().empty();
+/// Whether a quota may count events that were removed one by one.
+[[nodiscard]] bool recounts_holes(const LocalState& state) {
+  return state.topics().has_holes() && state.topics().defaults().has_quotas();
 }
 
-/// The end of the log files of which retention has left nothing but ids that are remembered forever; 0 = there are
-/// none.
+/// Whether an erasure must read events to find out which go, or what they have counted.
+[[nodiscard]] bool erases_by_key(const LocalState& state) {
+  return state.topics().has_compacted() || !state.tables().erased_keys.rows().empty() ||
+         (recounts_holes(state) && !state.tables().removed_events.empty());
+}
+
+/// The end of the log files of which retention has left nothing but ids; 0 = there are none. Below Level::lasting_ids,
+/// that is only worth a cut if ids are remembered forever.
 [[nodiscard]] raft::Index end_of_outlived_files(const LocalState& state, const Disk& disk) {
-  if (state.ids().forever().size() == 0 || !state.topics().has_outlived_ids()) { return {}; }
+  const bool is_worth_a_cut = state.level() >= wire::Level::lasting_ids || state.ids().forever().size() != 0;
+  if (!is_worth_a_cut || !state.topics().has_outlived_ids()) { return {}; }
   const raft::Index first_kept = state.events().first_kept().value_or(state.applied_index());
   raft::Index end;
   for (const storage::LogFile& file : disk.log_files()) { end = file.end <= first_kept ? file.end : end; }
@@ -50,7 +57,7 @@ constexpr std::size_t kForgottenPerCut = 32'768;
 
 }  // namespace
 
-std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to) {
+std::uint64_t unpacked_bytes(const Disk& disk, const EventIndex& events, raft::Index packed_to) {
   std::uint64_t packed = 0;
   for (const storage::LogFile& file : disk.log_files()) {
     if (file.first > packed_to) { break; }
@@ -58,7 +65,7 @@ std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to) {
               (std::min(file.end, packed_to.next()) - file.first);
   }
   const std::uint64_t all = disk.log_bytes();
-  return all - std::min(all, packed);
+  return std::max(all - std::min(all, packed), events.body_bytes_after(packed_to));
 }
 
 PackProposals::PackProposals(const PackLimits& limits, const LocalState& state, Replica& replica, LogTime& log_time,
@@ -190,7 +197,7 @@ std::optional<CutLimits> PackProposals::cut_due() const {
     return cut;
   }
   // The file in use counts too, but only entries before it free anything, or make this number fall.
-  const std::uint64_t unpacked = unpacked_bytes(disk_, first.prev());
+  const std::uint64_t unpacked = unpacked_bytes(disk_, state_.events(), first.prev());
   if (unpacked <= limits_.log_bytes) { return std::nullopt; }
   if (const auto files = disk_.log_files(); !files.empty() && files.back().end > first) {
     cut.last = std::min(cut.last, files.back().end.prev());
@@ -288,6 +295,7 @@ bool PackProposals::is_survey_due() const {
   const Horizon& then = surveyed_.horizon;
   return surveyed_.shelf.lock() != state_.shelf() || surveyed_.removals != state_.topics().removal_count() ||
          now.claims_before != then.claims_before || now.claims_before_ms != then.claims_before_ms ||
+         now.aged_before_ms != then.aged_before_ms ||
          (state_.topics().settings_digest() != 0 && now.time_ms != then.time_ms);
 }
 
@@ -317,7 +325,7 @@ void PackProposals::survey(Rewrite rewrite) {
       std::ranges::copy(std::views::keys(state_.tables().removed_events.rows()), std::back_inserter(removed));
     }
     PackSurvey survey(state_.packs().rows(), built, std::move(unbuilt), state_.shelf(), std::move(rules),
-                      std::move(removed), limits_, rewrite);
+                      std::move(removed), limits_, rewrite, pack_version_at(state_, state_.applied_index()));
     in_lane(
         disk_, Lane::building, [survey = std::move(survey)]() mutable { return survey.step(); },
         scope().guard([this, erasure](PackResult<SurveyResult> result) { surveyed(std::move(result), erasure); }));
@@ -354,9 +362,12 @@ void PackProposals::surveyed(PackResult<SurveyResult> result, std::optional<wire
 // --- compaction
 
 bool PackProposals::is_compaction_due() const {
-  if (next_compaction_.is_paused || !state_.topics().has_compacted() || state_.shelf()->packs.empty() ||
-      clock_.steady_us() < next_compaction_.at_us) {
+  if (next_compaction_.is_paused || state_.shelf()->packs.empty() || clock_.steady_us() < next_compaction_.at_us) {
     return false;
+  }
+  if (!state_.topics().has_compacted()) {
+    return recounts_holes(state_) &&
+           (compacted_.floors != recounted_floors() || compacted_.settings != state_.topics().settings_digest());
   }
   return compacted_.packed_to != state_.shelf()->last_index ||
          compacted_.settings != state_.topics().settings_digest() ||

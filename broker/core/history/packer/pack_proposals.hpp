@@ -173,7 +173,8 @@ class PackProposals : public Task {
   std::deque<wire::PackEntry> changes_;  ///< that the last survey has found, and that are not proposed yet
 };
 
-/// The size of the log's files that have entries behind `packed_to`.
-[[nodiscard]] std::uint64_t unpacked_bytes(const Disk& disk, raft::Index packed_to);
+/// The size of the log's files that have entries behind `packed_to`, or of the bodies there if frames make those
+/// larger.
+[[nodiscard]] std::uint64_t unpacked_bytes(const Disk& disk, const EventIndex& events, raft::Index packed_to);
 
 }  // namespace weir::broker

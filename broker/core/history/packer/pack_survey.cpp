@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
+#include "broker/core/history/shelf/pack_keys.hpp"
 
 namespace weir::broker {
 namespace {
@@ -66,8 +67,10 @@ PackResult<PackSurvey::Remains> PackSurvey::look_at(const BuiltPack& pack) {
   const std::uint64_t all = events.all_weight + (ids_alone * kRowWeight);
   const std::uint64_t kept = events.weight + ((ids->kept_others + kept_loose) * kRowWeight);
   const std::uint64_t ids_gone = facts.ids - ids->kept;
-  const bool is_any_gone =
-      events.count < facts.events || ids->kept_others < facts.other_ids || kept_loose < facts.loose_ids;
+  // Version 1 has the texts of claims and of the ids of removed events, where version 2 has digests.
+  const bool has_plain_ids = open->version() < version_ && (facts.loose_ids > 0 || facts.last_claim_ms != 0);
+  const bool is_any_gone = has_plain_ids || events.count < facts.events || ids->kept_others < facts.other_ids ||
+                           kept_loose < facts.loose_ids;
   // The events of an evicted pack take no room.
   const bool makes_room = !open->eviction() && (kGoneShareOnFullDisk * (all - std::min(all, kept)) >= all ||
                                                 kGoneShareOnFullDisk * events.gone_bytes >= pack.file->size());
@@ -103,21 +106,47 @@ PackSurvey::KeptEvents PackSurvey::count_events(std::span<const storage::packs::
 
 PackResult<PackSurvey::IdCounts> PackSurvey::count_ids(const BuiltPack& pack) {
   using storage::packs::IdKind;
-  const auto ids = open_ids(pack);
-  if (!ids) { return std::unexpected(ids.error()); }
-  result_.rows += pack.facts.ids;
+  const auto reader = open_built(pack);
+  if (!reader) { return std::unexpected(reader.error()); }
   IdCounts counts;
-  for (std::size_t number = 0; number < ids->block_count(); ++number) {
-    const auto block = ids->block(number);
-    if (!block) { return failed_in(pack.file, block.error()); }
-    for (const storage::packs::Id& id : block->rows) {
+  auto counted = each_sorted_id(*reader, [&](const storage::packs::Rows<storage::packs::Id>& block, IdForm /*form*/) {
+    result_.rows += block.rows.size();
+    for (const storage::packs::Id& id : block.rows) {
       if (!rules_->keeps(id)) { continue; }
       ++counts.kept;
       counts.kept_others += id.kind == IdKind::event ? 0 : 1;
       counts.loose_keys += id.kind == IdKind::batch_key && rules_->is_loose_key(id) ? 1 : 0;
     }
+  });
+  if (counted) {
+    counted = each_id_slice(*reader, [&](const storage::packs::IdSlice& slice) -> std::expected<void, storage::Error> {
+      const auto kept = count_kept(*reader, slice);
+      if (!kept) { return std::unexpected(kept.error()); }
+      counts.kept += *kept;
+      return {};
+    });
   }
+  if (!counted) { return failed_in(pack.file, std::move(counted.error())); }
   return counts;
+}
+
+/// The ids of a topic go in the order of the log.
+std::expected<std::uint64_t, storage::Error> PackSurvey::count_kept(const storage::packs::PackReader& pack,
+                                                                    const storage::packs::IdSlice& slice) {
+  const auto keeps = [this, &slice](raft::Index index, Offset offset, std::uint64_t time_ms) {
+    return rules_->keeps({.topic = slice.topic, .log_index = index, .offset = offset, .time_ms = time_ms});
+  };
+  ++result_.rows;
+  if (keeps(slice.first_index, slice.first_offset, slice.first_time_ms)) { return slice.count; }
+  if (!keeps(slice.last_index, slice.last_offset, slice.last_time_ms)) { return 0; }
+  result_.rows += kRowsToOpen;
+  const auto block = pack.id_block(slice);
+  if (!block) { return std::unexpected(block.error()); }
+  const auto ids = ids_in(block->rows, slice);
+  if (!ids) { return std::unexpected(ids.error()); }
+  const auto kept =
+      std::ranges::partition_point(*ids, [this](const storage::packs::Id& id) { return !rules_->keeps(id); });
+  return static_cast<std::uint64_t>(ids->end() - kept);
 }
 
 std::span<const Position> PackSurvey::removed_in(std::size_t first, std::size_t count) const {

@@ -36,8 +36,9 @@ class PackSurvey {
  public:
   /// Looks at the first `count` rows of the table. These are on `shelf` unless they are empty or `unbuilt`. The
   /// unbuilt ones stay as they are. The packs that have one of the ascending positions `removed` are merged without it.
+  /// `version` is the one that a merge would have.
   PackSurvey(PackRows rows, std::size_t count, std::set<std::uint64_t> unbuilt, ShelfPtr shelf, RuleCopy rules,
-             std::vector<Position> removed, PackLimits limits, Rewrite rewrite)
+             std::vector<Position> removed, PackLimits limits, Rewrite rewrite, storage::packs::PackVersion version)
       : rows_(std::move(rows)),
         count_(count),
         unbuilt_(std::move(unbuilt)),
@@ -45,7 +46,8 @@ class PackSurvey {
         copy_(std::move(rules)),
         removed_(std::move(removed)),
         limits_(limits),
-        rewrite_(rewrite) {}
+        rewrite_(rewrite),
+        version_(version) {}
 
   /// Looks at one pack. Empty: there are more.
   [[nodiscard]] std::optional<PackResult<SurveyResult>> step();
@@ -77,6 +79,9 @@ class PackSurvey {
     std::uint64_t loose_keys = 0;   ///< of batches that stored nothing
   };
   [[nodiscard]] PackResult<IdCounts> count_ids(const BuiltPack& pack);
+  /// Reads rows only if some of them are kept and others not.
+  [[nodiscard]] std::expected<std::uint64_t, storage::Error> count_kept(const storage::packs::PackReader& pack,
+                                                                        const storage::packs::IdSlice& slice);
   /// Those of `removed_` in so many rows from this one on.
   [[nodiscard]] std::span<const Position> removed_in(std::size_t first, std::size_t count) const;
   /// How many packs from this one on should become one; 0 = it stays as it is.
@@ -92,6 +97,7 @@ class PackSurvey {
   std::vector<Position> removed_;
   PackLimits limits_;
   Rewrite rewrite_;
+  storage::packs::PackVersion version_;
   std::vector<Remains> remains_;  ///< of the rows that were looked at
   SurveyResult result_;
 };

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "broker/core/history/packer/skipped_merges.hpp"
-#include "broker/core/history/shelf/pack_keys.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
@@ -16,15 +15,6 @@ namespace {
 template <class Stage>
 [[nodiscard]] bool is_at(const auto& numbered_build) {
   return std::holds_alternative<Stage>(numbered_build.second.stage);
-}
-
-/// Whatever is in a later pack is in an earlier one too, unless it was cut since.
-[[nodiscard]] std::vector<BuiltPack> packs_of_both(const Shelf& earlier, const Shelf& later) {
-  std::vector<BuiltPack> packs(earlier.packs.begin(), earlier.packs.end());
-  for (const BuiltPack& pack : later.packs) {
-    if (pack.row.last_index > earlier.last_index) { packs.push_back(pack); }
-  }
-  return packs;
 }
 
 }  // namespace
@@ -47,7 +37,6 @@ void Packer::tick() {
   state_.free_packed();
   forget_needless_drafts();
   if (retry_.is_over(clock_.steady_us())) {
-    renew_runs();
     write_next();
     pick();
   }
@@ -56,7 +45,6 @@ void Packer::tick() {
 
 void Packer::reset() {
   builds_.clear();
-  is_renewing_runs_ = false;
   without_input_.clear();
 }
 
@@ -172,19 +160,20 @@ BucketOffer Packer::offer_for(std::uint64_t number) const {
 void Packer::draft_from(const Shelf& shelf, const PackRow& row, RuleCopy rules) {
   const Relief relief = is_bucket_up() && !bucket_.is_read_only() ? Relief::eviction : Relief::none;
   bucket_.fetches().run<PackDraft>(
-      Lane::drafting, PackDrafting(row, shelf, std::move(rules), relief, zstd_level()),
+      Lane::drafting, PackDrafting(row, shelf, std::move(rules), relief, format_of(row.number)),
       scope().guard([this, number = row.number](PackResult<PackDraft> made) { drafted(number, std::move(made)); }));
 }
 
 void Packer::draft_unless_copied(const PackRow& row, RuleCopy rules) {
   const wire::PackCopy& stored = state_.packs().stored().find(row.number)->copy;
-  in_lane(disk_, Lane::drafting,
-          DraftingUnlessCopied(PackDrafting(row, *state_.shelf(), std::move(rules), Relief::copy, zstd_level())),
-          scope().guard([this, row, copy = stored](PackResult<DraftOrCopy> made) {
-            if (!made) { return build_failed(row.number, made.error()); }
-            if (std::holds_alternative<TakeCopy>(*made)) { return adopt(row, copy); }
-            drafted(row.number, std::get<PackDraft>(*std::move(made)));
-          }));
+  in_lane(
+      disk_, Lane::drafting,
+      DraftingUnlessCopied(PackDrafting(row, *state_.shelf(), std::move(rules), Relief::copy, format_of(row.number))),
+      scope().guard([this, row, copy = stored](PackResult<DraftOrCopy> made) {
+        if (!made) { return build_failed(row.number, made.error()); }
+        if (std::holds_alternative<TakeCopy>(*made)) { return adopt(row, copy); }
+        drafted(row.number, std::get<PackDraft>(*std::move(made)));
+      }));
 }
 
 void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules) {
@@ -203,8 +192,14 @@ void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules) {
       }));
 }
 
-int Packer::zstd_level() const {
-  return hooks_.is_behind() && !lacks_room_ ? storage::packs::kLightZstdLevel : storage::packs::kZstdLevel;
+PackFormat Packer::format_of(std::uint64_t number) const {
+  const storage::packs::PackVersion version = pack_version_at(state_, raft::Index{number});
+  const bool is_cut = state_.local_packs().job(number)->source == PackSource::log;
+  const bool is_light = hooks_.is_behind() && !lacks_room_;
+  return {
+      .version = version,
+      .grouping = is_cut && version == storage::packs::PackVersion::spans ? Grouping::spans : Grouping::single_events,
+      .zstd_level = is_light ? storage::packs::kLightZstdLevel : storage::packs::kZstdLevel};
 }
 
 void Packer::adopt(const PackRow& row, const wire::PackCopy& copy) {
@@ -237,14 +232,15 @@ void Packer::forget_needless_drafts() {
 
 bool Packer::is_writing() const {
   const auto holds_lane = [](const auto& each) { return is_at<Writing>(each) || is_at<Written>(each); };
-  return is_renewing_runs_ || std::ranges::any_of(builds_, holds_lane);
+  return std::ranges::any_of(builds_, holds_lane);
 }
 
 /// A pack that is no longer wanted may have been erased, and must not come back.
 void Packer::write_next() {
   const auto next = std::ranges::find_if(
       builds_, [this](const auto& each) { return is_at<Drafted>(each) && is_in_turn(each.first); });
-  if (next == builds_.end() || is_writing() || !retry_.is_over(clock_.steady_us()) || hooks_.waits_for_room()) {
+  if (next == builds_.end() || is_writing() || !retry_.is_over(clock_.steady_us()) || hooks_.waits_for_room() ||
+      hooks_.waits_for_runs()) {
     return;
   }
   PackDraft ready = std::move(std::get<Drafted>(next->second.stage).draft);
@@ -291,39 +287,6 @@ std::optional<BuiltPack> Packer::install() {
 void Packer::discard(std::uint64_t number) {
   WEIR_CHECK(state_.shelf()->packs.find(number) == nullptr && state_.local_packs().job(number) == nullptr, number);
   disk_.packs()->remove({&number, 1});
-}
-
-// --- the runs
-
-/// Keys may only go once no start can begin with an older shelf. Damaged runs stop apply, so they cannot wait for
-/// that: they are made from the packs of both shelves.
-void Packer::renew_runs() {
-  const ShelfPtr shelf = state_.shelf();
-  const bool is_damaged = storage::has_damaged(shelf->runs);
-  if (is_writing() || (!is_damaged && (shelf->runs.empty() || renewed_.lock() == shelf))) { return; }
-  const StateNeeds* const saved = checkpoints_.needs(checkpoints_.newest());
-  if (saved == nullptr || checkpoints_.is_saving() || (!is_damaged && !saved->shelf->has_packs_of(*shelf))) { return; }
-  is_renewing_runs_ = true;
-  in_lane(
-      disk_, Lane::building,
-      [earlier = saved->shelf, shelf, store = disk_.packs()] {
-        return index_packs(*store, packs_of_both(*earlier, *shelf), shelf->last_index, storage::OldKeys::renew);
-      },
-      scope().guard([this](PackResult<storage::IdRuns> runs) { renewed(std::move(runs)); }));
-}
-
-void Packer::renewed(PackResult<storage::IdRuns> runs) {
-  is_renewing_runs_ = false;
-  if (!runs) {
-    if (runs.error().file == nullptr) { runs.error().error.code = storage::Errc::io; }
-    failed("the index of the packs was not renewed", runs.error());
-  } else if (*runs != state_.shelf()->runs) {
-    if (storage::has_damaged(state_.shelf()->runs)) {
-      life_.notice("the index of the packs was damaged, and has been rebuilt from them");
-    }
-    state_.take_pack_runs(*std::move(runs));
-  }
-  renewed_ = state_.shelf();
 }
 
 // --- failures

@@ -1,5 +1,5 @@
-// Builds the packs that the log has ordered, and takes them into use. Also keeps the shelf's runs free of damage and of
-// keys that are gone. Runs on the core strand. Everything that it is given outlives it.
+// Builds the packs that the log has ordered, and takes them into use.
+// Runs on the core strand. Everything that it is given outlives it.
 //
 // It picks jobs, drafts several side by side, writes one at a time once the shelf reaches it, and installs that one on
 // the shelf (Stage). A build that fails, or whose job has gone, is forgotten. A job that is still there then begins
@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -32,6 +31,8 @@ class Packer : public Task {
   struct Hooks {
     /// The disk is nearly full, and what earlier packs have replaced must go before the next is written.
     std::function<bool()> waits_for_room;
+    /// RunRenewal::is_due_or_running.
+    std::function<bool()> waits_for_runs;
     /// Packing does not keep up with the publishers, so speed counts for more than size.
     std::function<bool()> is_behind;
     /// Set while builds should be spread over time (BuildRota).
@@ -46,6 +47,8 @@ class Packer : public Task {
   void tick() override;
   void reset() override;
 
+  /// A pack is being written, or the shelf does not have it yet.
+  [[nodiscard]] bool is_writing() const;
   /// Whether the last attempt has failed for want of disk space.
   [[nodiscard]] bool lacks_room() const { return lacks_room_; }
   /// Whether the last attempt to build this pack has failed because the bucket did not give its inputs.
@@ -90,13 +93,12 @@ class Packer : public Task {
   void draft_from_skipped(const PackRow& row, RuleCopy rules);
   /// Takes the directory and the ids of the pack's copy in the bucket, in place of building it.
   void adopt(const PackRow& row, const wire::PackCopy& copy);
-  [[nodiscard]] int zstd_level() const;
+  /// Requires a pack that is wanted.
+  [[nodiscard]] PackFormat format_of(std::uint64_t number) const;
   void drafted(std::uint64_t number, PackResult<PackDraft> made);
   void forget_needless_drafts();
 
   // --- writing
-  /// A pack or the runs are being written, or the shelf does not have the result yet.
-  [[nodiscard]] bool is_writing() const;
   void write_next();
   void written(std::uint64_t number, PackResult<FinishedJob> finished);
 
@@ -105,10 +107,6 @@ class Packer : public Task {
   [[nodiscard]] std::optional<BuiltPack> install();
   /// Removes the file of a pack that was merged or dropped while it was being written.
   void discard(std::uint64_t number);
-
-  // --- the runs
-  void renew_runs();
-  void renewed(PackResult<storage::IdRuns> runs);
 
   // --- failures
   void build_failed(std::uint64_t number, const PackError& failure);
@@ -129,13 +127,11 @@ class Packer : public Task {
   Life& life_;
   Hooks hooks_;
   std::map<std::uint64_t, Build> builds_;  ///< by number; their stretches never overlap
-  bool is_renewing_runs_ = false;
   BuildRota rota_;
   bool lacks_room_ = false;
   std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
   std::uint64_t failed_job_ = 0;
   Backoff retry_{Backoff::Limits{.first_us = 250'000, .longest_us = 4'000'000}};
-  std::weak_ptr<const Shelf> renewed_;  ///< the shelf whose runs were looked after last
   std::uint64_t packs_built_ = 0;
   std::uint64_t bytes_written_ = 0;
 };

@@ -1,4 +1,4 @@
-// Counts what the packs keep of compacted topics, for quotas (docs/design/state.md#quotas). CompactionSurvey shows it
+// Counts what the packs keep of topics with holes, for quotas (docs/design/state.md#quotas). CompactionSurvey shows it
 // the events. One thread at a time, never the core strand.
 #pragma once
 

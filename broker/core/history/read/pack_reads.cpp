@@ -180,6 +180,25 @@ void PackReads::find_floors(const std::shared_ptr<FloorSearch>& search, Done<std
       });
 }
 
+void PackReads::ids_of_request(std::vector<PackedName> names, std::uint64_t request_number, Done<PackedIds> done) {
+  constexpr std::size_t kRowBytesAtOnce = std::size_t{1} << 20U;
+  ask<PackedIds>(
+      [shelf = state_.shelf(), names = std::move(names), request_number]() -> PackResult<PackedIds> {
+        PackedIds own;
+        for (PackedIdSearch search(*shelf, names); !search.is_done();) {
+          auto some = search.next(kRowBytesAtOnce);
+          if (!some) { return some; }
+          for (auto& [hash, rows] : *some) {
+            for (PackedId& row : rows) {
+              if (row.request_number == request_number) { own[hash].push_back(std::move(row)); }
+            }
+          }
+        }
+        return own;
+      },
+      std::move(done));
+}
+
 void PackReads::ids(std::vector<PackedName> names, Done<PackedIds> done) {
   ask<PackedIds>([shelf = state_.shelf(), names = std::move(names)] { return find_packed_ids(*shelf, names); },
                  std::move(done));

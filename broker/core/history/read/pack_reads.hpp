@@ -53,6 +53,8 @@ class PackReads {
   /// A topic keeps its floor, with nothing known, while the bucket does not give the events that decide it.
   void floors(std::vector<PackedLimits> limits, Done<std::vector<PackedFloor>> done);
   void ids(std::vector<PackedName> names, Done<PackedIds> done);
+  /// Only the rows that this request has made. It holds few of the others at a time, however many there are.
+  void ids_of_request(std::vector<PackedName> names, std::uint64_t request_number, Done<PackedIds> done);
 
  private:
   /// Used in the lane of reads only.

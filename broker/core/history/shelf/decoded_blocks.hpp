@@ -41,8 +41,10 @@ class DecodedBlocks {
       return;
     }
     const auto* const directory = std::get_if<Directory>(&block);
+    const auto* const events = std::get_if<raft::Bytes>(&block);
     const std::size_t rows = directory == nullptr ? 0 : (*directory)->rows.capacity();
-    const std::size_t bytes = kOverheadBytes + handle.raw_size + rows * sizeof(storage::packs::Slice);
+    const std::size_t raw_size = events == nullptr ? handle.raw_size : events->size();
+    const std::size_t bytes = kOverheadBytes + raw_size + rows * sizeof(storage::packs::Slice);
     Kept& kept = *seen->second;
     kept.block = std::move(block);
     bytes_ += bytes - std::exchange(kept.bytes, bytes);

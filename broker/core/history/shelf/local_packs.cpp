@@ -12,14 +12,16 @@ namespace {
 constexpr std::size_t kPackJobBytes = PackRow::kSavedBytes + 1 + (3 * sizeof(std::uint64_t));
 /// Added to the source of a saved job.
 constexpr std::uint8_t kJobHasLeaps = 128;
+constexpr std::uint8_t kJobHasAge = 64;
 
 [[nodiscard]] std::optional<PackJob> restore_job(ImageReader& image) {
   const PackRow row = PackRow::restore(image);
   const std::uint8_t source = image.u8();
   PackJob job{
       .row = row,
-      .source = static_cast<PackSource>(source % kJobHasLeaps),
+      .source = static_cast<PackSource>(source % kJobHasAge),
       .horizon = {.time_ms = image.u64(), .claims_before = raft::Index{image.u64()}, .claims_before_ms = image.u64()}};
+  if ((source & kJobHasAge) != 0) { job.horizon.aged_before_ms = image.u64(); }
   job.horizon.leaps.resize(source >= kJobHasLeaps ? image.count(sizeof(TimeLeap)) : 0);
   for (TimeLeap& leap : job.horizon.leaps) { leap = {.ms = image.u64(), .ago_ms = image.u64()}; }
   std::vector<wire::PositionSet::Word> words(image.count(sizeof(wire::PositionSet::Word)));
@@ -139,10 +141,12 @@ void LocalPacks::save_jobs(ImageWriter& image) const {
   for (const PackJob& each : jobs_) {
     each.row.save(image);
     const Horizon& horizon = each.horizon;
-    image.number(static_cast<std::uint8_t>(static_cast<int>(each.source) + (horizon.leaps.empty() ? 0 : kJobHasLeaps)));
+    const int flags = (horizon.leaps.empty() ? 0 : kJobHasLeaps) + (horizon.aged_before_ms == 0 ? 0 : kJobHasAge);
+    image.number(static_cast<std::uint8_t>(static_cast<int>(each.source) + flags));
     for (const std::uint64_t number : {horizon.time_ms, horizon.claims_before.value, horizon.claims_before_ms}) {
       image.number(number);
     }
+    if (horizon.aged_before_ms != 0) { image.number(horizon.aged_before_ms); }
     if (!horizon.leaps.empty()) { image.number(static_cast<std::uint32_t>(horizon.leaps.size())); }
     for (const TimeLeap& leap : horizon.leaps) {
       image.number(leap.ms);

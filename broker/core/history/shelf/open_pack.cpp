@@ -1,6 +1,7 @@
 #include "broker/core/history/shelf/open_pack.hpp"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "values/partition_name.hpp"
@@ -10,13 +11,6 @@ namespace {
 
 /// What an event takes in a block besides its body.
 constexpr std::uint64_t kRowBytesGuess = 32;
-
-[[nodiscard]] PackResult<storage::packs::PackReader> open_built(const BuiltPack& pack) {
-  auto reader = storage::open_pack(pack.file);
-  if (!reader) { return failed_in(pack.file, std::move(reader.error())); }
-  if (reader->trailer().content_digest() != pack.facts.content_digest) { return failed_in(pack.file, other_content()); }
-  return *std::move(reader);
-}
 
 [[nodiscard]] std::unexpected<PackError> missed(WantedBlocks wanted) {
   return std::unexpected(PackError{.error = {storage::Errc::evicted, "the events are in the object " + wanted.key},
@@ -37,12 +31,11 @@ PackResult<OpenPack> OpenPack::open(const BuiltPack& pack, DecodedBlocks* shared
   return OpenPack(pack.file, *std::move(reader), *std::move(directory), shared);
 }
 
-PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const BuiltPack& pack) {
-  auto reader = open_built(pack);
-  if (!reader) { return std::unexpected(std::move(reader.error())); }
-  auto ids = reader->ids();
-  if (!ids) { return failed_in(pack.file, std::move(ids.error())); }
-  return *std::move(ids);
+PackResult<storage::packs::PackReader> open_built(const BuiltPack& pack) {
+  auto reader = storage::open_pack(pack.file);
+  if (!reader) { return failed_in(pack.file, std::move(reader.error())); }
+  if (reader->trailer().content_digest() != pack.facts.content_digest) { return failed_in(pack.file, other_content()); }
+  return *std::move(reader);
 }
 
 PackResult<DecodedBlocks::Directory> OpenPack::directory_block(std::size_t number) const {
@@ -131,12 +124,13 @@ PackResult<raft::Bytes> OpenPack::event_block(const Slice& slice) {
     if (const auto* const known = shared_->find<raft::Bytes>(file_->number(), slice.block)) { return *known; }
   }
   if (auto needed = need({&slice, 1}); !needed) { return std::unexpected(std::move(needed.error())); }
-  auto block = eviction() ? storage::packs::decompress_block(slice.block, *needed_.at(slice.block.place))
-                          : reader_.raw_event_block(slice.block);
+  auto stored = eviction() ? std::string() : reader_.stored_event_block(slice.block);
+  if (!stored) { return failed_in(file_, std::move(stored.error())); }
+  auto block = reader_.decompress_events(slice, eviction() ? *needed_.at(slice.block.place) : *stored);
   if (!block) { return failed_in(file_, std::move(block.error())); }
   decompressed_bytes_ += block->size();
   // The readers of a topic that fills its blocks share windows.
-  const bool has_others = 2 * (slice.body_bytes + slice.count * kRowBytesGuess) < block->size();
+  const bool has_others = 2 * (slice.body_bytes + slice.count * kRowBytesGuess) < slice.block.raw_size;
   if (shared_ != nullptr && has_others) { shared_->offer(file_->number(), slice.block, *block); }
   return *std::move(block);
 }
@@ -145,7 +139,7 @@ PackResult<std::span<const OpenPack::Event>> OpenPack::events(const Slice& slice
   if (handle_ != slice.block) {
     auto block = event_block(slice);
     if (!block) { return std::unexpected(std::move(block.error())); }
-    block_ = storage::packs::EventRows(*std::move(block));
+    block_ = storage::packs::EventRows(*std::move(block), slice.id_block.raw_size);
     handle_ = slice.block;
   }
   auto events = storage::packs::events_in(block_, slice);

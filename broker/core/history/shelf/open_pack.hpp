@@ -38,6 +38,7 @@ class OpenPack {
   [[nodiscard]] PackResult<Slices> slices(const Selector& selector) const;
   [[nodiscard]] PackResult<Slices> slices_of(std::string_view topic) const;
   [[nodiscard]] PackResult<Slices> all_slices() const;
+  [[nodiscard]] storage::packs::PackVersion version() const { return reader_.trailer().version; }
   /// Set if the events are only in the bucket.
   [[nodiscard]] const std::optional<storage::packs::EvictionNote>& eviction() const { return reader_.eviction(); }
   /// Requires an evicted pack.
@@ -78,7 +79,7 @@ class OpenPack {
 /// A file's content digest is not that of the pack that was built.
 [[nodiscard]] storage::Error other_content();
 
-/// The ids of a pack.
-[[nodiscard]] PackResult<storage::packs::SortedReader<storage::packs::Id>> open_ids(const BuiltPack& pack);
+/// Reads only the trailer, and checks that the file is the pack that was built.
+[[nodiscard]] PackResult<storage::packs::PackReader> open_built(const BuiltPack& pack);
 
 }  // namespace weir::broker

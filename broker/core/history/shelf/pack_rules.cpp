@@ -21,6 +21,7 @@ bool RuleCopy::go_on(const LocalState& state, std::size_t looks) {
     known_to_ = state.last_position();
     known_at_ = state.applied_index();
     rows_from_ = topics.rows_from();
+    lasting_from_ = topics.lasting_from();
     dedup_rule_since_ = state.level_since(wire::Level::dedup_rule).value_or(raft::Index{kNumberLimit});
     if (topics.forgotten().count() > 0) { of_others_ = {.created_at = known_at_.next(), .created_after = known_to_}; }
   }
@@ -48,16 +49,16 @@ void RuleCopy::add(const LocalState& state, TopicId topic, std::string_view name
   const TopicRule keeps_all{.created_at = rule.created_at, .created_after = rule.created_after};
   const bool has_erased_keys =
       topics[topic].closed && state.level() >= wire::Level::exact_floors && has_erased_keys_of(state.tables(), topic);
-  if (rule != keeps_all || is_compacted || has_erased_keys || of_others_ != TopicRule{}) {
+  const bool has_usage =
+      has_usage_ && (is_compacted || topics[topic].has_holes) && topics.defaults().limits_bytes_of(name);
+  if (rule != keeps_all || is_compacted || has_usage || has_erased_keys || of_others_ != TopicRule{}) {
     rules_.push_back({.topic = topic,
                       .name = std::string(name),
                       .rule = rule,
                       .is_compacted = is_compacted,
                       .has_erased_keys = has_erased_keys});
   }
-  if (has_usage_ && is_compacted && topics.defaults().limits_bytes_of(name)) {
-    rules_.back().usage = packed_usage(state, topic, state.shelf()->last_position);
-  }
+  if (has_usage) { rules_.back().usage = packed_usage(state, topic, state.shelf()->last_position); }
 }
 
 PackRules::PackRules(RuleCopy copy) : copy_(std::move(copy)) {
@@ -102,9 +103,12 @@ bool PackRules::keeps(const storage::packs::Id& id) const {
     return results && results->is_kept(id.log_index, id.time_ms, key_horizon());
   }
   const TopicRule& own = rule(id.topic);
+  const Horizon& horizon = copy_.horizon_;
+  if (id.kind == storage::packs::IdKind::replaced) {
+    return own.knows_replaced(id.log_index, id.time_ms, horizon.time_ms, horizon.leaps);
+  }
   if (id.kind != storage::packs::IdKind::event) { return keeps_claim(id, own); }
-  return id.log_index >= own.created_at && id.offset >= own.first_id_offset() &&
-         id.time_ms >= own.ids_from(copy_.horizon_.time_ms, copy_.horizon_.leaps);
+  return id.log_index >= own.created_at && own.knows_id(id.offset, id.time_ms, horizon.time_ms, horizon.leaps);
 }
 
 bool PackRules::is_loose_key(const storage::packs::Id& key) const {
@@ -120,18 +124,22 @@ bool PackRules::keys_may_outlast(TopicId topic) const {
 KeyHorizon PackRules::key_horizon() const {
   return {.rule_of = [this](std::string_view topic) { return rule(topic); },
           .now_ms = copy_.horizon_.time_ms,
-          .leaps = copy_.horizon_.leaps};
+          .leaps = copy_.horizon_.leaps,
+          .lasting_from = copy_.lasting_from_};
 }
 
 bool PackRules::keeps_claim(const storage::packs::Id& id, const TopicRule& own) const {
   const Horizon& horizon = copy_.horizon_;
   if (id.log_index < horizon.claims_before || id.time_ms < horizon.claims_before_ms) { return false; }
+  const auto is_in_window = [&](const TopicRule& rule) {
+    return id.time_ms >= rule.claims_from(horizon.time_ms, horizon.leaps, horizon.aged_before_ms);
+  };
   if (id.log_index < own.created_at) {
     if (id.log_index >= copy_.rows_from_) { return false; }
     // It was made when its name needed no row, and counts again if that row is forgotten.
-    if (!own.pinned) { return true; }
+    if (!own.pinned && is_in_window({})) { return true; }
   }
-  return id.log_index >= own.claims_before && id.time_ms >= own.ids_from(horizon.time_ms, horizon.leaps);
+  return id.log_index >= own.claims_before && is_in_window(own);
 }
 
 }  // namespace weir::broker

@@ -54,6 +54,7 @@ class RuleCopy {
   raft::Index known_at_;
   raft::Index rows_from_;  ///< Topics::rows_from
   raft::Index dedup_rule_since_;
+  raft::Index lasting_from_;  ///< Topics::lasting_from
   Horizon horizon_;
   std::shared_ptr<const wire::PositionSet> compacted_ = std::make_shared<const wire::PositionSet>();
   bool has_holes_ = false;
