@@ -7,6 +7,7 @@
 #include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/core/features/held_keys/held_keys.hpp"
 #include "broker/core/features/kafka/kafka.hpp"
+#include "broker/core/features/standby/id_survey.hpp"
 #include "broker/core/features/standby/standby_feed.hpp"
 
 namespace weir::broker {
@@ -18,6 +19,7 @@ FeatureList standard_features() {
       plug<HeldKeys>,        // times to live, and keys that live as long as their connection
       plug<Delays>,          // delivers delayed events
       plug<StandbyFeed>,     // what a standby needs besides events
+      plug<IdSurvey>,        // which ids of a mirror's batch are known
       plug<Archive>,         // the bucket: restore points, copies of packs, eviction
       plug<Backups>,         // the parts of a backup
       plug<Admin>,           // operators' requests about members and the log

@@ -105,6 +105,7 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     if (parts_->replica.leads()) { peer_is_sending(peer, wire::FrameType::forward); }
     if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
+    parts_->reads.acknowledged(reply->applied);
     parts_->writes.receive(peer, std::move(*reply));
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
@@ -205,6 +206,12 @@ void Node::wait_applied(Position position, std::uint32_t timeout_ms, std::move_o
 void Node::find_id(wire::IdClaim id,
                    std::move_only_function<void(std::expected<std::optional<wire::Claimed>, ReadError>)> done) {
   parts_->reads.find_id(std::move(id), std::move(done));
+}
+Currency Node::currency() const {
+  return parts_->reads.currency();
+}
+void Node::await_current(std::uint32_t timeout_ms, std::move_only_function<void(Currency)> done) {
+  parts_->reads.await_current(timeout_ms, std::move(done));
 }
 void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)> done) {
   parts_->reads.barrier(clock_.deadline_us(timeout_ms), std::move(done));

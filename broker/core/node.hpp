@@ -15,13 +15,14 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/feature.hpp"
 #include "broker/core/members/membership.hpp"
+#include "broker/core/ports/currency.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/quota_usage.hpp"
 #include "broker/core/ports/reading.hpp"
-#include "broker/core/ports/removal.hpp"
 #include "broker/core/ports/status.hpp"
 #include "broker/core/ports/write_job.hpp"
+#include "broker/core/reading/removal.hpp"
 #include "raft/raft.hpp"
 #include "storage/log_store.hpp"
 #include "wire/outcome.hpp"
@@ -113,6 +114,10 @@ class Node {
   void follow(std::shared_ptr<RunListener> listener);
   /// Runs `done(true)` once the applied position is >= position, or `done(false)` after timeout_ms.
   void wait_applied(Position position, std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);
+  /// Any thread. Unless it is `current`, call await_current() before a read that is to be current.
+  [[nodiscard]] Currency currency() const;
+  /// Waits for up to timeout_ms until the writes that this node has acknowledged so far are applied here.
+  void await_current(std::uint32_t timeout_ms, std::move_only_function<void(Currency)> done);
   /// Linearizable barrier (ReadIndex). Runs `done(true)` once everything committed before the call is applied here, or
   /// `done(false)` if no leader confirmed that within timeout_ms.
   void barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);

@@ -4,6 +4,7 @@
 
 #include "broker/core/consensus/clock_watch.hpp"
 #include "broker/core/node_parts.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -22,6 +23,7 @@ void Node::tick(TickKind kind) {
   if (const auto& observer = parts_->life.observer()) { observer->tick(); }
   if (parts_->life.has_failed()) { return; }
   parts_->tasks.tick(ticks_);
+  parts_->reads.set_staleness(staleness());
   settle_all();
   if (!parts_->replica.has_begun()) { parts_->reads.settle_barriers(); }
   tick_drain();
@@ -170,6 +172,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   ++counters_.entries_applied;
   counters_.events_stored += applied.stored;
   counters_.events_duplicate += applied.duplicates;
+  if (const auto* events = entry.publish()) { counters_.disk.framed_bytes += events->columns().body.framed_bytes(); }
   parts_->fetching.pace.applied(applied.outcomes.size(), entry.data_bytes);
   parts_->log_time.applied(parts_->state.time_ms(), parts_->state.logged_leaps(), clock_);
   if (entry.level() != nullptr) {

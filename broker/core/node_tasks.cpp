@@ -38,6 +38,7 @@ void Node::Parts::list_log_tasks(TaskList::Rows rows) {
   rows.add(checkpoints, kNever, DependsOn::state);
   rows.add(take_checkpoint, kEveryTick, DependsOn::state);
   rows.add(packing.packer(), kEveryTick, DependsOn::state);
+  rows.add(packing.renewal(), kEveryTick, DependsOn::state);
   rows.add(go_on_cutting, kEveryTick, DependsOn::role);
 }
 

@@ -229,8 +229,8 @@ void Applier::read_earlier(raft::Index first, raft::Index last) {
       next_.entries.push_back(*std::move(decoded));
     }
     std::uint64_t bytes = 0;
-    for (const DecodedEntryPtr& held : next_.entries) { bytes += held->data_bytes; }
-    peaks_.prefetched_bytes = std::max(peaks_.prefetched_bytes, bytes - next_.entries.back()->data_bytes);
+    for (const DecodedEntryPtr& held : next_.entries) { bytes += held->stored_bytes(); }
+    peaks_.prefetched_bytes = std::max(peaks_.prefetched_bytes, bytes - next_.entries.back()->stored_bytes());
     pump();
   });
 }

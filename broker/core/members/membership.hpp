@@ -66,8 +66,9 @@ struct Purged {
   std::vector<std::string> erased = {};       ///< members whose files hold none of it
   std::vector<std::string> pending = {};      ///< members that are still at work
   std::vector<std::string> unreachable = {};  ///< members that could not be asked
-  /// The time by which the bucket will have let go of it, if the bucket works; empty without one.
+  /// The time by which no current object of this cluster has it, if the bucket works; empty without one.
   std::optional<std::uint64_t> bucket_by_ms = {};
+  std::vector<std::string> bucket_keeps = {};  ///< where it stays beyond that: `versions`, `earlier-clusters`
 };
 using PurgeDone = std::move_only_function<void(std::expected<Purged, ChangeRefusal>)>;
 

@@ -19,6 +19,8 @@ inline constexpr std::string_view kReplayPrefix = "$replay/";
 
 /// No topic. An expectation with this name is for the incarnation of the topic that the one before it names.
 inline constexpr std::string_view kIncarnationName = "$incarnation";
+/// No topic either. A write of copies expects RemovedEvents::last_entry to be what it was before they were read.
+inline constexpr std::string_view kLastRemovalName = "$removal";
 
 /// Sorts behind all of their names, and before all others.
 inline constexpr std::string_view kBehindInternal = "%";

@@ -22,7 +22,7 @@ struct AppliedTopic {
   TopicLifecycle lifecycle = {};
 };
 
-/// An entry that has stored events or removed topics.
+/// An entry that has stored events, or removed events or topics.
 struct AppliedEntry {
   std::optional<wire::PublishView> events = {};
   Position first_position = {};
@@ -31,6 +31,7 @@ struct AppliedEntry {
   std::vector<std::uint32_t> skipped = {};  ///< ordinals of the events that were not stored, ascending
   std::vector<AppliedTopic> topics = {};    ///< as in PublishView::topics()
   std::vector<std::string> removed = {};    ///< deleted or expired
+  std::vector<std::string> retracted = {};  ///< the partitions that have lost single events
 };
 
 /// Consecutive entries, without those that concern no reader.

@@ -10,6 +10,7 @@ struct Backpressure {
   std::uint64_t bytes_per_s = 0;  ///< for all its publishers together; 0 = no limit
   std::string member = {};        ///< whose backlog of packing sets the limit
   std::string why_full = {};      ///< why the node refuses events; empty = it does not
+  bool wants_frames = false;      ///< batches should be compressed before the log (wire/framer.hpp)
 };
 
 }  // namespace weir::broker

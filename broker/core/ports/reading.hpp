@@ -12,6 +12,7 @@
 
 #include "broker/core/names/topic.hpp"
 #include "broker/core/ports/direction.hpp"
+#include "broker/core/ports/retraction.hpp"
 #include "raft/types.hpp"
 #include "wire/known_losses.hpp"
 #include "wire/publish_entry.hpp"
@@ -71,6 +72,7 @@ struct FromCursor {
   Position position;  ///< the read starts after it
   wire::KnownLosses known_losses = {};
   Baseline baseline = {};
+  std::uint64_t told = 0;  ///< RetractionMark::number
 };
 /// The position of a consumer group. It is resolved before the core is asked, which only knows cursors.
 struct FromGroup {
@@ -88,6 +90,8 @@ struct ReadState {
   wire::KnownLosses known_losses = {};
   Baseline baseline = {};
   Direction direction = Direction::forward;  ///< backward, it continues with what matches up to `after`
+  /// Only of a reader that follows removals. It needs no record up to this one, and none from before `after`.
+  std::optional<RetractionMark> told = {};
 
   /// A loss up to here is no gap. Events that are gone are no part of a state.
   [[nodiscard]] Position needs_after() const { return baseline.is_state ? std::max(after, baseline.position) : after; }
@@ -105,7 +109,15 @@ enum class StartError : std::uint8_t {
 
 /// Why events are gone. `unknown`: the topic was deleted once and came back, and either that or retention took them.
 /// `compaction`: the tombstone of a deleted key is gone. `expired`: a topic was removed for being idle.
-enum class LossCause : std::uint8_t { retention = 1, deleted = 2, unknown = 3, compaction = 4, expired = 5 };
+/// `removals`: no events, but records of removals are gone.
+enum class LossCause : std::uint8_t {
+  retention = 1,
+  deleted = 2,
+  unknown = 3,
+  compaction = 4,
+  expired = 5,
+  removals = 6,
+};
 
 /// What one topic has lost.
 struct TopicLoss {
@@ -146,6 +158,7 @@ struct ReadStart {
   bool may_be_stale_offset = false;
   raft::Index incarnation = {};      ///< StateView::incarnation of a single topic
   std::optional<FromKey> rest = {};  ///< of a search that has paused; `state` then covers what it has found so far
+  RetractionMark told = {};          ///< for ReadState::told, if the reader follows removals
 };
 
 /// Where a batch may end at its limits.
@@ -201,6 +214,9 @@ struct ReadBatch {
   Position stale_before = {};
   /// Backward, of a single topic: its events up to here have expired.
   Position expired_to = {};
+  // --- for a reader that follows removals
+  std::vector<Retraction> retractions = {};  ///< they precede the gap or the events
+  bool is_removal_recorded = false;          ///< a record reports the end of its topic, so `lifecycle` need not
 };
 
 enum class ReadError : std::uint8_t {
@@ -240,7 +256,8 @@ struct TopicInfo {
   std::vector<PartitionInfo> partitions = {};  ///< empty if it has only one
   TopicUuid uuid = {};
   bool is_closed = false;
-  std::uint64_t delayed = 0;  ///< events that wait
+  std::uint64_t delayed = 0;   ///< events that wait
+  std::uint64_t since_ms = 0;  ///< when it was created or came back; 0 = unknown
   // --- not in a list of topics
   wire::TopicSettings in_force = {};                 ///< with the defaults of patterns
   std::vector<wire::NamedBytes> kafka_configs = {};  ///< as they were given

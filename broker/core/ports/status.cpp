@@ -46,7 +46,7 @@ std::string log_ahead_warning(const ClockStatus& clock) {
   if (clock.log_ahead_ms == 0) { return {}; }
   return "log time is ahead of this node's clock by " + values::show_rough_age(clock.log_ahead_ms) +
          ": correct the clock if it is wrong; otherwise, until the clocks have caught up, leases and delays last up to "
-         "twice as long, and events with deliver_at come early; to end a long lead, mirror to a new cluster";
+         "twice as long; to end a long lead, mirror to a new cluster";
 }
 
 std::string_view to_string(EntryState state) {

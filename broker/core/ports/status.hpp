@@ -189,7 +189,8 @@ struct DiskCounters {
   std::uint64_t write_us = 0;  ///< sum
   /// The 99th percentile of the last 512 writes, or the duration of the current one if that is longer.
   std::uint64_t write_us_p99 = 0;
-  std::uint64_t log_bytes = 0;  ///< size of the log's files
+  std::uint64_t log_bytes = 0;     ///< size of the log's files
+  std::uint64_t framed_bytes = 0;  ///< the plain size of the bodies that applied entries had in frames
   std::uint64_t scrub_bytes = 0;
   std::uint64_t scrub_passes = 0;
 };

@@ -4,6 +4,26 @@
 #include <ranges>
 
 namespace weir::broker {
+namespace {
+
+/// The disk counts frames as they are stored. What they add to one range must not push all else out of the cache.
+constexpr std::size_t kExpandedBytesMax = 4 * kFetchBytes;
+
+/// The first entries, at least one.
+[[nodiscard]] std::expected<std::vector<DecodedEntryPtr>, storage::Error> decode_fetched(
+    const std::vector<raft::Entry>& entries) {
+  std::vector<DecodedEntryPtr> all;
+  std::size_t expanded = 0;
+  for (std::size_t number = 0; number < entries.size() && expanded < kExpandedBytesMax; ++number) {
+    auto decoded = decode_verified(entries[number]);
+    if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
+    expanded += (*decoded)->memory_bytes() - (*decoded)->stored_bytes();
+    all.push_back(*std::move(decoded));
+  }
+  return all;
+}
+
+}  // namespace
 
 void EntryLoader::fetch(FetchPlan plan, Done done) {
   if (plan.is_small_rest) { return load_ranges(plan.ranges, std::move(done)); }
@@ -50,16 +70,15 @@ std::expected<DecodedEntryPtr, storage::Error> EntryLoader::cache_range(const Ra
   const auto& [index, entries] = read;
   if (!entries && entries.error().code == storage::Errc::gone && index < state_.first_needed()) { return nullptr; }
   if (!entries || entries->empty()) { return std::unexpected(entries ? missing_entry(index) : entries.error()); }
-  DecodedEntryPtr first;
+  const auto decoded = decode_fetched(*entries);
+  if (!decoded) { return std::unexpected(decoded.error()); }
   std::size_t bytes = 0;
-  for (const auto& entry : *entries | std::views::reverse) {
-    bytes += entry.data.size();
-    auto decoded = decode_verified(entry);
-    if (!decoded) { return std::unexpected(not_understood(decoded.error())); }
-    first = *std::move(decoded);
+  for (const DecodedEntryPtr& entry : *decoded | std::views::reverse) {
+    bytes += entry->data_bytes;
     // There may be many hollow entries, and nobody looks for more than the one that was asked for.
-    if (first->command != raft::Command::hollow || first->index == index) { cache_.put(first); }
+    if (entry->command != raft::Command::hollow || entry->index == index) { cache_.put(entry); }
   }
+  const DecodedEntryPtr& first = decoded->front();
   pace_.fetched(bytes);
   if (first->command == raft::Command::hollow && state_.retains(index)) {
     return std::unexpected(unexpectedly_hollow(index));

@@ -33,7 +33,8 @@ namespace {
 }  // namespace
 
 bool EventFilter::matches(const ReadEvent& event) const {
-  return (keys.empty() || keys.contains(event.entry->key(event.ordinal))) && matches_headers(event);
+  return matches_key(event.entry->key(event.ordinal)) && matches_source(event.entry->source(event.ordinal)) &&
+         matches_headers(event);
 }
 
 bool EventFilter::matches_headers(const ReadEvent& event) const {
@@ -45,7 +46,7 @@ bool EventFilter::matches_headers(const ReadEvent& event) const {
 }
 
 std::optional<std::string> EventFilter::single_key() const {
-  return keys.size() == 1 && headers.empty() ? std::optional(*keys.begin()) : std::nullopt;
+  return keys.size() == 1 && headers.empty() && sources.empty() ? std::optional(*keys.begin()) : std::nullopt;
 }
 
 std::size_t EventFilter::bytes() const {
@@ -54,6 +55,7 @@ std::size_t EventFilter::bytes() const {
   constexpr std::size_t kNodesBytes = 384;
   std::size_t sum = sizeof(EventFilter);
   for (const std::string& key : keys) { sum += kNodesBytes + kCopies * key.size(); }
+  for (const std::string& source : sources) { sum += 2 * kNodesBytes + kCopies * source.size(); }
   for (const auto& [name, wanted] : headers) {
     for (const std::string& value : wanted) { sum += 2 * kNodesBytes + kCopies * (name.size() + value.size()); }
   }

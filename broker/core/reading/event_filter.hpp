@@ -1,4 +1,4 @@
-// Selects events by key and by headers (docs/api/reading.md#filters). Pure: no thread rule.
+// Selects events by key, headers and source (docs/api/reading.md#filters). Pure: no thread rule.
 #pragma once
 
 #include <compare>
@@ -15,7 +15,7 @@
 
 namespace weir::broker {
 
-/// An event must have one of the keys, if there are any, and one of the values of each header.
+/// An event must have one of the keys and one of the sources, if there are any, and one of the values of each header.
 struct EventFilter {
   using Values = std::set<std::string, std::less<>>;
   /// By name, which is in lower case and not empty. Each has a value.
@@ -23,10 +23,17 @@ struct EventFilter {
 
   Values keys = {};
   Headers headers = {};
+  Values sources = {};
 
+  [[nodiscard]] bool is_empty() const { return keys.empty() && headers.empty() && sources.empty(); }
   [[nodiscard]] bool matches(const ReadEvent& event) const;
+  /// Each checks one of the three conditions.
+  [[nodiscard]] bool matches_key(std::string_view key) const { return keys.empty() || keys.contains(key); }
+  [[nodiscard]] bool matches_source(std::string_view source) const {
+    return sources.empty() || sources.contains(source);
+  }
   [[nodiscard]] bool matches_headers(const ReadEvent& event) const;
-  /// Nothing unless it has exactly one key and no header.
+  /// Nothing unless it has exactly one key, and no other term.
   [[nodiscard]] std::optional<std::string> single_key() const;
   /// About how much memory it takes, with its rows in a FilterIndex.
   [[nodiscard]] std::size_t bytes() const;

@@ -43,7 +43,7 @@ constexpr std::size_t kPairsPerTerm = 2;
 }  // namespace
 
 void FilterIndex::add(std::uint64_t scope, const EventFilter& filter, Owner& owner) {
-  WEIR_CHECK(!filter.keys.empty() || !filter.headers.empty());
+  WEIR_CHECK(!filter.is_empty());
   const auto [place, is_new] =
       listings_.try_emplace(&owner, Listing{.owner = &owner, .scope = scope, .filter = &filter});
   WEIR_CHECK(is_new);
@@ -52,6 +52,7 @@ void FilterIndex::add(std::uint64_t scope, const EventFilter& filter, Owner& own
     listing.result = &results_[filter.headers];
     ++listing.result->filter_count;
   }
+  source_filter_count_ += filter.sources.empty() ? 0 : 1;
   const std::vector<Term> terms = rarest_terms(scope, filter);
   listing.rows.reserve(terms.size());
   for (const Term term : terms) {
@@ -64,9 +65,9 @@ std::vector<FilterIndex::Term> FilterIndex::rarest_terms(std::uint64_t scope, co
   std::vector<std::uint64_t> keys;
   keys.reserve(filter.keys.size());
   for (const std::string& key : filter.keys) { keys.push_back(xxh3(key)); }
-  if (filter.headers.empty()) { return terms_of(scope, keys, kAny); }
+  if (filter.headers.empty() && filter.sources.empty()) { return terms_of(scope, keys, kAny); }
   std::vector<std::vector<Term>> ways;
-  for (const auto& [name, wanted] : filter.headers) {
+  const auto add_ways = [&](std::string_view name, const EventFilter::Values& wanted) {
     std::vector<std::uint64_t> headers;
     headers.reserve(wanted.size());
     for (const std::string& value : wanted) { headers.push_back(hash_of_header(name, value)); }
@@ -74,7 +75,9 @@ std::vector<FilterIndex::Term> FilterIndex::rarest_terms(std::uint64_t scope, co
         !keys.empty() && keys.size() * headers.size() <= kPairsPerTerm * (keys.size() + headers.size());
     ways.push_back(has_pairs ? terms_of(scope, keys, headers) : terms_of(scope, kAny, headers));
     if (!has_pairs && !keys.empty()) { ways.push_back(terms_of(scope, keys, kAny)); }
-  }
+  };
+  for (const auto& [name, wanted] : filter.headers) { add_ways(name, wanted); }
+  if (!filter.sources.empty()) { add_ways({}, filter.sources); }
   const auto row_count = [this](const std::vector<Term>& terms) {
     std::size_t count = 0;
     for (const Term term : terms) {
@@ -94,6 +97,7 @@ void FilterIndex::remove(const Owner& owner) {
     rows->second.erase(row);
     if (rows->second.empty()) { rows_.erase(rows); }
   }
+  source_filter_count_ -= listing.filter->sources.empty() ? 0 : 1;
   if (listing.result != nullptr && --listing.result->filter_count == 0) { results_.erase(listing.filter->headers); }
 }
 
@@ -102,6 +106,11 @@ void FilterIndex::find(std::uint64_t scope, const ReadEvent& event, std::vector<
   ++searches_;
   const std::uint64_t key = xxh3(event.entry->key(event.ordinal));
   visit(term_of(scope, key, kAny.front()), scope, event, found);
+  const auto visit_header = [&](std::uint64_t header) {
+    visit(term_of(scope, kAny.front(), header), scope, event, found);
+    visit(term_of(scope, key, header), scope, event, found);
+  };
+  if (source_filter_count_ > 0) { visit_header(hash_of_header({}, event.entry->source(event.ordinal))); }
   if (results_.empty()) { return; }
   if (std::exchange(headers_of_, event.position) != event.position) {
     headers_.clear();
@@ -111,10 +120,7 @@ void FilterIndex::find(std::uint64_t scope, const ReadEvent& event, std::vector<
     std::ranges::sort(headers_);
     headers_.erase(std::ranges::unique(headers_).begin(), headers_.end());
   }
-  for (const std::uint64_t header : headers_) {
-    visit(term_of(scope, kAny.front(), header), scope, event, found);
-    visit(term_of(scope, key, header), scope, event, found);
-  }
+  std::ranges::for_each(headers_, visit_header);
 }
 
 void FilterIndex::visit(Term term, std::uint64_t scope, const ReadEvent& event, std::vector<Owner*>& found) {
@@ -126,8 +132,9 @@ void FilterIndex::visit(Term term, std::uint64_t scope, const ReadEvent& event, 
   for (Listing* const listing : rows->second) {
     // An event may have a header twice, with two values of one filter.
     if (listing->scope != scope || std::exchange(listing->visited_in, searches_) == searches_) { continue; }
-    const bool has_key = listing->filter->keys.empty() || listing->filter->keys.contains(key);
-    if (has_key && (listing->result == nullptr || matches_headers(*listing, event))) {
+    const bool has_key = listing->filter->matches_key(key);
+    if (has_key && listing->filter->matches_source(event.entry->source(event.ordinal)) &&
+        (listing->result == nullptr || matches_headers(*listing, event))) {
       found.push_back(listing->owner);
     }
   }

@@ -1,6 +1,7 @@
 // Finds the filters that match an event, without visiting the others. A filter is listed under terms, of which each
-// matching event has one: its keys, the values of one of its headers, or the pairs of both. Equal conditions on headers
-// are evaluated once for an event. Adding and removing a filter cost its own terms, however many others share them.
+// matching event has one: its keys, the values of one of its headers, or the pairs of both. Sources count as the values
+// of a header without a name. Equal conditions on headers are evaluated once for an event. Adding and removing a filter
+// cost its own terms, however many others share them.
 // Deterministic; one thread at a time.
 #pragma once
 
@@ -68,6 +69,7 @@ class FilterIndex {
   std::map<EventFilter::Headers, Result> results_;
   std::vector<std::uint64_t> headers_;  ///< the hashes of those of the event at `headers_of_`, each once
   Position headers_of_;
+  std::size_t source_filter_count_ = 0;
   std::uint64_t searches_ = 0;
   Counts counts_;
 };

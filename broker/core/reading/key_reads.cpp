@@ -1,9 +1,11 @@
 #include "broker/core/reading/key_reads.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/core/state/query/lost_deletes.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/tasks/lane.hpp"
 #include "values/partition_name.hpp"
 
@@ -141,13 +143,24 @@ void KeyReads::read_state(const Selector& selector, ReadState from, ReadLimits l
 
 void KeyReads::applied(const DecodedEntry& entry) {
   if (entry.topic() == nullptr) { return; }
+  std::set<std::string_view> uncovered;  // topics in which an earlier event of a key may count again
   for (const wire::TopicChange& change : entry.topic()->changes) {
-    if (change.action != wire::TopicAction::remove_events || change.removal.checks_keys) { continue; }
-    for (Cached& cached : tables_) {
-      const auto own = cached.selector.single_topic();
-      cached.is_stale =
-          cached.is_stale || (own ? values::whole_topic(*own) == change.topic : cached.selector.matches(change.topic));
+    const wire::EventRemoval& removal = change.removal;
+    for (const wire::EventRemoval::Event& event : removal.events) {
+      const bool is_compacted = removal.has_details
+                                    ? event.is_replaced && keeps_latest_events(state_, TopicId{event.topic})
+                                    : removal.checks_keys;
+      if (is_compacted || event.kind == wire::EventRemoval::Kind::delayed) { continue; }
+      uncovered.insert(removal.has_details ? state_.topics()[TopicId{event.topic}].name
+                                           : std::string_view(change.topic));
     }
+  }
+  if (uncovered.empty()) { return; }
+  for (Cached& cached : tables_) {
+    const auto own = cached.selector.single_topic();
+    const auto matches = [&cached](std::string_view topic) { return cached.selector.matches(topic); };
+    cached.is_stale = cached.is_stale ||
+                      (own ? uncovered.contains(values::whole_topic(*own)) : std::ranges::any_of(uncovered, matches));
   }
 }
 
@@ -183,7 +196,7 @@ void KeyReads::fill(Place cached) {
 
 void KeyReads::take(Place cached, const std::expected<ReadBatch, ReadError>& batch) {
   if (batch) {
-    for (const ReadEvent& event : batch->events) { cached->table->add(event.view(), event.position); }
+    for (const ReadEvent& event : batch->events) { cached->table->add(*event.entry, event.ordinal, event.position); }
     cached->table->pass(passed_by(*batch));
   }
   const bool fits = make_room(cached);

@@ -29,9 +29,9 @@ constexpr std::size_t kPassedMax = 4096;
 
 }  // namespace
 
-void KeyTable::add(const wire::EventView& event, Position position) {
+void KeyTable::add(const wire::PublishView& entry, std::uint32_t ordinal, Position position) {
   end_ = position;
-  std::string name = name_of_key(event.topic, event.key);
+  std::string name = name_of_key(entry.topic(ordinal), entry.key(ordinal));
   const std::size_t bytes = kLatestKeyBytes + name.size();
   Shard& shard = latest_[shard_of(name)];
   const auto [known, is_new] = shard.try_emplace(std::move(name));
@@ -40,7 +40,7 @@ void KeyTable::add(const wire::EventView& event, Position position) {
   } else {
     replace(known->second, position);
   }
-  if (wire::is_tombstone(event.content_type, event.body)) {
+  if (entry.is_tombstone(ordinal)) {
     key_bytes_ -= bytes;
     shard.erase(known);
   } else {

@@ -13,14 +13,14 @@
 #include <unordered_map>
 
 #include "raft/types.hpp"
-#include "wire/event.hpp"
+#include "wire/publish_entry.hpp"
 
 namespace weir::broker {
 
 class KeyTable {
  public:
   /// Takes the next event. Events that are gone may be left out.
-  void add(const wire::EventView& event, Position position);
+  void add(const wire::PublishView& entry, std::uint32_t ordinal, Position position);
   /// There are no other events up to here.
   void pass(Position position) { end_ = std::max(end_, position); }
   [[nodiscard]] Position end() const { return end_; }

@@ -31,10 +31,10 @@ constexpr std::size_t kFilterStepsPerHeldEvent = 8;
 // --- members
 
 bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
-                      Filter filter) {
+                      Filter filter, Removals removals) {
   WEIR_CHECK(!member.is_live());
   if (read_at < index_passed_) { return false; }
-  Route& route = route_of(std::move(selector), filter);
+  Route& route = route_of(std::move(selector), filter, removals);
   Channel& channel = channel_of(route, std::move(filter));
   member.channel_ = &channel;
   member.after_ = after;
@@ -46,17 +46,20 @@ bool LiveRouter::join(Member& member, std::shared_ptr<const Selector> selector, 
 
 /// A route's number is the hash of its selector, or one of the next. If a search misses a route because one before it
 /// has gone, the selector has another for a while, which does no harm.
-LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector, const Filter& filter) {
+LiveRouter::Route& LiveRouter::route_of(std::shared_ptr<const Selector> selector, const Filter& filter,
+                                        Removals removals) {
   const std::string text = selector->text();
   for (std::uint64_t number = std::hash<std::string>{}(text);; ++number) {
     const auto [place, is_new] = routes_.try_emplace(number);
     Route& route = place->second;
     if (is_new) {
       route.number = number;
+      route.removals = removals;
       route.selector = std::move(selector);
       index_.add(*route.selector, number);
       return route;
     }
+    if (route.removals != removals) { continue; }
     if (!route.ends_at && route.has_filters() == (filter != nullptr) && route.selector->text() == text) {
       return route;
     }
@@ -107,6 +110,7 @@ void LiveRouter::add(const std::shared_ptr<const AppliedRun>& run) {
   for (const AppliedEntry& entry : run->entries) {
     if (entry.events) { add_events(run, entry); }
     for (const std::string& topic : entry.removed) { end_routes_of(topic); }
+    for (const std::string& partition : entry.retracted) { end_followers_of(partition); }
   }
   if (run->stale_before > stale_before_) {
     stale_before_ = run->stale_before;
@@ -159,7 +163,7 @@ void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const 
     Wanted& wanted = wanted_[topic];
     event.position = std::exchange(next, next.next());
     event.offset = std::exchange(wanted.next_offset, wanted.next_offset.next());
-    event.body_bytes = static_cast<std::uint32_t>(columns.body.at(event.ordinal).size());
+    event.body_bytes = columns.body.size(event.ordinal);
     for (std::size_t i = wanted.first; i < wanted.end; ++i) { distribute(*matches_[i], event, entry.topics[topic]); }
   }
   position_ = entry.first_position.prev() + entry.stored_count;
@@ -190,12 +194,21 @@ void LiveRouter::append(Channel& channel, const ReadEvent& event, const AppliedT
   ++held_events_;
 }
 
-/// Only the reader of a single topic is told of its removal. Its next read finds out what has become of the topic.
+/// The next read finds out what has become of the topic. Readers of patterns are told only if they follow removals.
 void LiveRouter::end_routes_of(std::string_view removed_topic) {
   index_.find(values::whole_topic(removed_topic), found_);
   for (const std::uint64_t number : found_) {
     Route& route = routes_.at(number);
     if (route.selector->single_topic()) { end(route, position_); }
+  }
+  end_followers_of(removed_topic);
+}
+
+void LiveRouter::end_followers_of(std::string_view partition) {
+  index_.find(values::whole_topic(partition), found_);
+  for (const std::uint64_t number : found_) {
+    Route& route = routes_.at(number);
+    if (route.removals == Removals::followed && route.selector->matches(partition)) { end(route, position_); }
   }
 }
 

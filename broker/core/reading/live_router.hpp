@@ -75,7 +75,7 @@ class LiveRouter {
   /// `member` has read all that matches as of the entry `read_at`, and stands at `after`. False: later entries have
   /// passed this router already, so it must read again.
   [[nodiscard]] bool join(Member& member, std::shared_ptr<const Selector> selector, Position after, raft::Index read_at,
-                          Filter filter = nullptr);
+                          Filter filter = nullptr, Removals removals = Removals::ignored);
   /// Requires a live member.
   void leave(Member& member);
   /// How far a live member's cursor may move without passing an event that it has yet to get.
@@ -122,6 +122,7 @@ class LiveRouter {
     std::shared_ptr<const Selector> selector = nullptr;
     std::optional<Position> ends_at = {};  ///< if set, it is not in the index and takes no events or members
     Position last_match = {};
+    Removals removals = Removals::ignored;
     std::map<Filter, Channel, ByTerms> channels = {};
 
     [[nodiscard]] bool has_filters() const { return channels.begin()->first != nullptr; }
@@ -133,7 +134,7 @@ class LiveRouter {
     Offset next_offset = {};
   };
 
-  [[nodiscard]] Route& route_of(std::shared_ptr<const Selector> selector, const Filter& filter);
+  [[nodiscard]] Route& route_of(std::shared_ptr<const Selector> selector, const Filter& filter, Removals removals);
   [[nodiscard]] Channel& channel_of(Route& route, Filter filter);
   [[nodiscard]] Position end_of(const Channel& channel) const { return channel.route->ends_at.value_or(position_); }
   void match(const AppliedEntry& entry);
@@ -142,6 +143,7 @@ class LiveRouter {
   void distribute_by_filter(Route& route, const ReadEvent& event, const AppliedTopic& topic);
   void append(Channel& channel, const ReadEvent& event, const AppliedTopic& topic);
   void end_routes_of(std::string_view removed_topic);
+  void end_followers_of(std::string_view partition);
   void end(Route& route, Position at);
   void erase(Channel& channel);
 

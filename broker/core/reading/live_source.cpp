@@ -29,15 +29,20 @@ bool LiveSource::has_subscribers() const {
 
 void LiveSource::applied(const DecodedEntry& entry, const Applied& applied) {
   if (entry.topic() != nullptr && removes_from(run_, *entry.topic())) { return interrupt(); }
-  if ((applied.topics.empty() && applied.removed.empty()) || !has_subscribers()) { return; }
+  auto records = retractions_of(state_.tables().retractions, entry.index);
+  const bool is_news = !applied.topics.empty() || !applied.removed.empty() || records.begin() != records.end();
+  if (!is_news || !has_subscribers()) { return; }
   if (!applied.topics.empty() && entry.publish()->topics().size() > kDescribedTopicsMax) { interrupt(); }
   run_.last_index = entry.index;
   if (run_.is_incomplete) { return; }
   AppliedEntry& described = run_.entries.emplace_back();
   if (!applied.topics.empty()) { describe_events(entry, described); }
   for (const TopicId topic : applied.removed) { described.removed.emplace_back(state_.topics()[topic].name); }
-  run_.bytes += sizeof(AppliedEntry) + entry.data_bytes + described.topics.size() * sizeof(AppliedTopic) +
-                described.removed.size() * kTopicBytesMax;
+  for (const Retraction& record : records) {
+    if (record.kind == Retraction::Kind::events) { described.retracted.push_back(record.topic); }
+  }
+  run_.bytes += sizeof(AppliedEntry) + entry.memory_bytes() + described.topics.size() * sizeof(AppliedTopic) +
+                (described.removed.size() + described.retracted.size()) * kTopicBytesMax;
 }
 
 void LiveSource::describe_events(const DecodedEntry& entry, AppliedEntry& described) const {

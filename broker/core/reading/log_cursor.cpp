@@ -30,6 +30,15 @@ template <Direction kDirection, class Tag>
   return Number<Tag>{kDirection == Direction::forward ? from.value + steps : from.value - steps};
 }
 
+/// `counted` is the frame of the event that was added before this one.
+void count_frame_of(const wire::BodyColumn& bodies, std::uint32_t ordinal, wire::BodyFrame& counted, ReadPage& page) {
+  if (ordinal >= counted.first && ordinal < counted.end) { return; }
+  const std::uint32_t number = bodies.frame_from(ordinal);
+  if (number == bodies.frame_count() || bodies.frame_first_event[number] > ordinal) { return; }
+  counted = bodies.frame(number);
+  page.count_frame(counted.plain_bytes);
+}
+
 }  // namespace
 
 EventCursor::Stop LogCursor::fill(std::size_t& looks) {
@@ -95,6 +104,7 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
   const wire::PublishColumns& columns = events->columns();
   auto skipped = in_order<kDirection>(std::span(stored.skipped));
   auto skip = skipped.begin();
+  wire::BodyFrame counted;
   Position position = stored.first_position + (kDirection == Direction::forward ? 0 : stored.stored_count - 1);
   for (const std::uint32_t ordinal : in_order<kDirection>(std::views::iota(0U, events->event_count()))) {
     if (skip != skipped.end() && *skip == ordinal) {
@@ -119,10 +129,11 @@ void LogCursor::take_events(const EntryRow& stored, const std::shared_ptr<const 
       if (part.is_wanted && offset >= part.floor) {
         page_.add({.entry = events,
                    .ordinal = ordinal,
-                   .body_bytes = static_cast<std::uint32_t>(columns.body.at(ordinal).size()),
+                   .body_bytes = columns.body.size(ordinal),
                    .offset = offset,
                    .position = position,
                    .time_ms = stored.time_ms});
+        if (columns.frame_count() > 0) { count_frame_of(columns.body, ordinal, counted, page_); }
         if (page_.is_full()) { return; }
       }
     }

@@ -5,6 +5,7 @@
 
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_page.hpp"
+#include "broker/core/reading/retraction_reads.hpp"
 #include "broker/core/state/query/loss_search.hpp"
 #include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/query/topic_search.hpp"
@@ -29,6 +30,7 @@ struct LogReader::Starting {
   StartDone done;
   LossSearch losses;
   raft::Index last_loss;  ///< the reader begins here, however long the searches take
+  RetractionMark told;    ///< likewise
   std::optional<Position> lost_to;
   ShelfPtr shelf;  ///< as it was when `last` began
   std::optional<LastSearch> last;
@@ -77,7 +79,10 @@ void LogReader::start(Selector selector, From from, const std::string& epoch, St
       return;
     }
   }
+  const auto told = told_at_start(state_.tables(), from);
+  if (!told) { return done(std::unexpected(StartError::beyond_log)); }
   auto starting = std::make_unique<Starting>(state_, std::move(selector), std::move(from));
+  starting->told = *told;
   starting->done = std::move(done);
   turns_.begin(
       scope_.guard_step([this, starting = std::move(starting)](std::size_t looks) { return go_on(*starting, looks); }));
@@ -196,6 +201,7 @@ void LogReader::find_tail(const std::shared_ptr<RowTail>& tail) {
 ReadStart LogReader::started(const Starting& starting) const {
   ReadStart start;
   start.last_position = state_.last_position();
+  start.told = starting.told;
   start.lifecycle = lifecycle_of(state_.topics(), starting.selector);
   std::optional<TopicId> topic;
   if (const auto name = starting.selector.single_topic()) {

@@ -18,6 +18,9 @@ namespace weir::broker {
 
 class ReadPage {
  public:
+  /// A reader decompresses the frames of a page in one turn. This much takes a few milliseconds.
+  static constexpr std::size_t kFramedBytesMax = std::size_t{4} << 20U;
+
   ReadPage(const LocalState& state, Selector selector, ReadState from, ReadLimits limits);
 
   [[nodiscard]] const Selector& selector() const { return selector_; }
@@ -37,7 +40,8 @@ class ReadPage {
   // --- its events
   [[nodiscard]] bool is_empty() const { return batch_.events.empty(); }
   [[nodiscard]] bool is_full() const {
-    return batch_.events.size() >= limits_.events_max || (!is_empty() && bytes_ >= limits_.bytes_max);
+    return batch_.events.size() >= limits_.events_max ||
+           (!is_empty() && (bytes_ >= limits_.bytes_max || framed_bytes_ >= kFramedBytesMax));
   }
   /// Whether it should end before an entry with so many events and bytes, see BatchEnd.
   [[nodiscard]] bool ends_before(std::size_t count, std::size_t bytes) const;
@@ -52,6 +56,8 @@ class ReadPage {
     bytes_ += event.body_bytes;
     batch_.events.push_back(std::move(event));
   }
+  /// An event that is added has its body in a frame of this plain size, and is the first of that frame.
+  void count_frame(std::size_t plain_bytes) { framed_bytes_ += plain_bytes; }
 
   // --- what else the reader learns
   /// Events from before the gap go out first. The next read then reports it.
@@ -79,6 +85,7 @@ class ReadPage {
   ReadLimits limits_;
   ReadBatch batch_;
   std::size_t bytes_ = 0;  ///< of the bodies
+  std::size_t framed_bytes_ = 0;
   bool may_meet_removed_ = false;
   std::uint64_t removed_digest_ = 0;  ///< of the table for which that holds
 };

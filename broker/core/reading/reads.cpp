@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/core/reading/read_page.hpp"
+#include "broker/core/reading/retraction_reads.hpp"
 
 namespace weir::broker {
 namespace {
@@ -38,6 +39,12 @@ void Reads::read(const Selector& selector, ReadState from, ReadLimits limits, Lo
     // A batch never comes once the node is gone.
     done = [this, done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
       if (batch) { batch->stale_before = all_woken_at_; }
+      done(std::move(batch));
+    };
+  }
+  if (from.told) {
+    done = [this, selector, from, done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
+      if (batch) { add_retractions(state_, selector, from, turns_.looks(), *batch); }
       done(std::move(batch));
     };
   }
@@ -98,6 +105,23 @@ void Reads::tick() {
     }
   }
   for (auto& done : expired) { done(false); }
+  gate_.expire(now_us);
+}
+
+void Reads::await_current(std::uint32_t timeout_ms, ReadGate::Done done) {
+  replica_.note_client();
+  gate_.pass(clock_.deadline_us(timeout_ms), std::move(done));
+  if (life_.has_failed()) { gate_.expire(UINT64_MAX); }
+}
+
+void Reads::acknowledged(raft::Index index) {
+  // A state that was loaded from disk has had no run of entries.
+  gate_.applied(state_.applied_index());
+  gate_.acknowledged(index);
+}
+
+void Reads::set_staleness(Staleness staleness) {
+  if (gate_.set_staleness(staleness)) { wake_everybody(); }
 }
 
 void Reads::is_spelt_with_plus(const wire::IdClaim& id,
@@ -138,6 +162,12 @@ void Reads::applied(const DecodedEntry& entry, const Applied& applied) {
   live_.applied(entry, applied);
   advanced_.insert(advanced_.end(), applied.topics.begin(), applied.topics.end());
   for (const TopicId topic : applied.removed) { note_removal(topic); }
+  for (const Retraction& record : retractions_of(state_.tables().retractions, entry.index)) {
+    const std::string_view topic = record.topic;
+    waiters_.advance(std::span(&topic, 1));
+    has_removals_ = true;
+    last_expiry_ = entry.index;
+  }
 }
 
 void Reads::note_removal(TopicId topic) {
@@ -162,6 +192,7 @@ void Reads::settled() {
     auto wait = applied_waits_.extract(applied_waits_.begin());
     wait.mapped().done(true);
   }
+  gate_.applied(state_.applied_index());
 }
 
 void Reads::wake() {
@@ -184,6 +215,10 @@ void Reads::wake() {
 
 void Reads::wake_all() {
   last_expiry_ = state_.applied_index();
+  wake_everybody();
+}
+
+void Reads::wake_everybody() {
   waiters_.advance_all();
   turns_.begin([this](std::size_t /*looks*/) { return waiters_.wake(); });
 }
@@ -192,6 +227,7 @@ void Reads::stop(const std::string& /*why*/) {
   live_.interrupt();
   live_.flush(all_woken_at_);
   barriers_.abandon();
+  gate_.expire(UINT64_MAX);
   for (auto& [position, wait] : std::exchange(applied_waits_, {})) { wait.done(false); }
   waiters_.advance_all();
   waiters_.wake(waiters_.size());

@@ -23,6 +23,7 @@
 #include "broker/core/reading/live_source.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_barriers.hpp"
+#include "broker/core/reading/read_gate.hpp"
 #include "broker/core/reading/waiters.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -60,6 +61,14 @@ class Reads : public Task {
   /// The question goes to Raft with the next ask().
   void barrier(std::uint64_t deadline_us, Reached done);
 
+  [[nodiscard]] Currency currency() const { return gate_.currency(); }
+  void await_current(std::uint32_t timeout_ms, ReadGate::Done done);
+
+  // --- what the gate goes by
+  void acknowledged(raft::Index index);
+  /// When the node turns stale, long polls are woken, so that their clients can go to another member.
+  void set_staleness(Staleness staleness);
+
   // --- barriers, around each Replica::next_output()
   void ask();
   void leader_changed() { barriers_.ask_anew(); }
@@ -95,6 +104,7 @@ class Reads : public Task {
   };
 
   void wake();
+  void wake_everybody();
   void note_removal(TopicId topic);
   /// Whether a removal after this entry would have woken the reader, had it been waiting already.
   [[nodiscard]] bool has_missed_removal(const Selector& selector, raft::Index read_at) const;
@@ -111,10 +121,11 @@ class Reads : public Task {
   Waiters waiters_;
   std::vector<TopicId> advanced_;  ///< topics with new events since waiters were last woken
   bool has_removals_ = false;      ///< since then
-  raft::Index last_expiry_;        ///< or the last snapshot, which may hide one
+  raft::Index last_expiry_;        ///< or the last recorded removal, or snapshot, which may hide either
   Position all_woken_at_;          ///< the end of the log when an expiry last woke everybody
   std::multimap<Position, AppliedWait> applied_waits_;
   ReadBarriers barriers_;
+  ReadGate gate_;
 };
 
 }  // namespace weir::broker

@@ -5,113 +5,114 @@
 #include <utility>
 #include <vector>
 
-#include "broker/core/state/query/lost_deletes.hpp"
+#include "broker/core/names/internal_topics.hpp"
+#include "broker/core/reading/removal_reach.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "values/partition_name.hpp"
-#include "values/stored_header.hpp"
 
 namespace weir::broker {
 namespace {
 
-/// A batch is looked through in one turn, which takes about a millisecond.
-constexpr std::size_t kRemovalBatchEvents = 1024;
-constexpr std::size_t kRemovalBatchBytes = std::size_t{4} << 20U;
+using RemovalStage = RemovalCursor::Stage;
+using RemovedKind = wire::EventRemoval::Kind;
 
-/// Events that are gone need no removal, and so are no gap.
-[[nodiscard]] ReadState without_gaps(ReadState from) {
-  from.known_losses = wire::kAllLosses;
-  return from;
+/// The selector of all partitions of a topic, which may be the broker's own.
+[[nodiscard]] Selector selector_of_place(const std::string& topic) {
+  return is_internal(topic) ? Selector{{Pattern::internal(topic)}} : selector_of(std::vector{topic});
 }
 
-[[nodiscard]] std::uint16_t partition_holding(const ReadEvent& event) {
-  return values::split_partition(event.entry->topics()[event.entry->topic_number(event.ordinal)]).number;
-}
-
-/// A Kafka record concerns only its own partition (docs/design/state.md#partitions).
-[[nodiscard]] bool replaces_in(std::uint16_t partition, const ReadEvent& later) {
-  return partition_holding(later) == partition ||
-         std::ranges::count(later.view().headers, values::kCreatedHeader, &wire::Header::name) == 0;
+/// Below Level::selected_removals, a change has one topic and one key, and so needs no details.
+void drop_details(wire::EventRemoval& removal) {
+  for (wire::EventRemoval::Event& event : removal.events) {
+    removal.timer_due_ms = std::max(removal.timer_due_ms, event.timer_due_ms);
+    event = {.position = event.position, .offset = event.offset, .partition = event.partition};
+  }
 }
 
 }  // namespace
 
 struct RemovalSearch::Search {
-  RemovalQuery query;
-  std::uint64_t pause_at_us = 0;  ///< a search by key leaves the rest of its time to the write
-  std::uint64_t deadline_us = 0;
-  RemovalDone done;
-  wire::TopicChange change = {.topic = query.topic, .action = wire::TopicAction::remove_events, .settings = {}};
-  Selector selector = selector_of(std::vector{query.topic});
-  std::string key = {};
-  RemovalCursor rest = {};  ///< the stretch that is left to search
-  Position tombstone = {};  ///< the key's last one, which stays in a compacted topic
-  std::size_t events_max = 1;
-  std::size_t scans_left = 0;
+  Search(const StateView& state, RemovalQuery asked, std::uint64_t pause_us, RemovalDone respond)
+      : query(std::move(asked)), reach(state, query), pause_at_us(pause_us), done(std::move(respond)) {}
 
-  [[nodiscard]] bool has_key(const ReadEvent& event) const { return event.entry->key(event.ordinal) == key; }
-  void finish(std::optional<RemovalCursor> next = {}) {
-    done(RemovalPlan{.change = std::move(change), .next = std::move(next)});
+  RemovalQuery query;
+  RemovalReach reach;
+  std::uint64_t pause_at_us;  ///< the rest of its time is left to the write
+  RemovalDone done;
+  RemovalPlan plan{.change = {.topic = query.topic, .action = wire::TopicAction::remove_events, .settings = {}}};
+  RemovalCursor first;  ///< where this page began
+  RemovalCursor at;
+  std::string place;  ///< the name of RemovalCursor::Round::place
+  std::vector<SelectedEvent> selected;
+  raft::Index last_removal;  ///< when this page began
+  std::size_t events_max = query.events_max;
+  std::size_t scans_left = query.scan_max;
+  bool has_read = false;
+
+  [[nodiscard]] bool is_by_offset() const { return std::holds_alternative<RemovalQuery::ByOffset>(query.events); }
+  [[nodiscard]] bool has_details() const { return plan.change.removal.has_details; }
+  /// Where the reading of this stage or place ends.
+  [[nodiscard]] Position end() const {
+    if (at.stage == RemovalStage::delayed) { return Position{kNumberLimit}; }
+    return at.stage == RemovalStage::originals ? at.last : at.round.to;
   }
+  [[nodiscard]] bool selects(const ReadEvent& event) const {
+    if (at.stage == RemovalStage::delayed) { return reach.is_delayed(event, at.last); }
+    return at.stage == RemovalStage::originals ? reach.is_original(event, at.last) : reach.is_letter(event, at.last);
+  }
+
   void refuse(wire::RefusalKind kind, std::string why) { done(std::unexpected(wire::refusal(kind, std::move(why)))); }
   void refuse_unreadable(StartError error) {
     refuse(error == StartError::bucket_unavailable ? wire::RefusalKind::bucket_unavailable : wire::RefusalKind::unfit,
            "the topic's events cannot be read at the moment; nothing was removed, try again");
   }
-  /// The text must not quote the key, as the audit trail has it.
-  void refuse_latest() {
-    done(std::unexpected(wire::refusal(wire::RefusalKind::conflict,
-                                       "topic '" + query.topic +
-                                           "' is or was compacted, and keeps the latest event of a key; replace or "
-                                           "delete the key first",
-                                       values::Reason::latest_of_key)));
-  }
+  void respond(const StateView& state, RemovalKeys::Checked checked);
 };
 
 void RemovalSearch::plan(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
-  auto search = std::make_shared<Search>(std::move(query), clock_.deadline_us(timeout_ms / 2),
-                                         clock_.deadline_us(timeout_ms), std::move(done));
-  reads_.barrier(search->deadline_us, scope_.guard([this, search](bool has_caught_up) {
+  auto search = std::make_shared<Search>(state_, std::move(query), clock_.deadline_us(timeout_ms / 2), std::move(done));
+  reads_.barrier(clock_.deadline_us(timeout_ms), scope_.guard([this, search](bool has_caught_up) {
     if (has_caught_up) { return begin(search); }
     search->refuse(wire::RefusalKind::no_leader, "no leader confirmed in time what is committed; nothing was removed");
   }));
 }
 
 void RemovalSearch::begin(const SearchPtr& search) {
-  const auto topic = state_.topics().find_live(search->query.topic);
-  if (!topic) { return search->refuse(wire::RefusalKind::no_topic, "topic '" + search->query.topic + "' not found"); }
-  search->change.removal.checks_keys = state_.topics()[*topic].was_compacted();
-  search->rest = {.epoch = members_.epoch(), .after = {}, .last = state_.last_position()};
-  if (const auto* const at = std::get_if<RemovalQuery::ByOffset>(&search->query.events)) {
-    begin_at(search, *at);
-  } else {
-    begin_with(search, std::get<RemovalQuery::ByKey>(search->query.events));
+  const RemovalQuery& query = search->query;
+  const auto* const filter = std::get_if<EventFilter>(&query.events);
+  const bool has_details = state_.level() >= wire::Level::selected_removals;
+  if (!has_details && filter != nullptr && !(filter->single_key() && search->reach.topics().single_topic())) {
+    return search->refuse(wire::RefusalKind::level_too_low,
+                          "until all members are upgraded, a removal takes one topic, and one key or an offset");
   }
+  const auto topic = state_.topics().find_live(query.topic);
+  if (!topic && (filter == nullptr || !has_details)) {
+    return search->refuse(wire::RefusalKind::no_topic, "topic '" + query.topic + "' not found");
+  }
+  const Position end = state_.last_position();
+  const RemovalStage stage = has_details && filter != nullptr ? RemovalStage::delayed : RemovalStage::originals;
+  RemovalCursor& at = search->at;
+  at = query.rest.value_or(RemovalCursor{.epoch = members_.epoch(), .after = {}, .last = end, .stage = stage});
+  const bool fits = filter != nullptr || !query.rest || at.stage == RemovalStage::copies;
+  if (at.epoch != members_.epoch() || std::max(at.last, at.round.to) > end || !fits ||
+      (!has_details && at.stage != RemovalStage::originals)) {
+    return search->refuse(wire::RefusalKind::malformed, "`after` is of another log or request; begin again without it");
+  }
+  search->first = at;
+  search->last_removal = state_.tables().removed_events.last_entry();
+  search->plan.change.removal.has_details = has_details;
+  search->plan.change.removal.checks_keys = !has_details && keeps_latest_events(state_, *topic);
+  // The table fills up to its last row. Once it is full, apply refuses the next event.
+  const std::size_t room = kRemovedEventsMax - state_.tables().removed_events.rows().size();
+  if (!query.is_dry_run) { search->events_max = std::clamp<std::size_t>(room, 1, query.events_max); }
+  if (at.stage != RemovalStage::copies) {
+    return filter != nullptr ? resume(search) : begin_at(search, std::get<RemovalQuery::ByOffset>(query.events));
+  }
+  // A round begins only now that the last one is written.
+  if (!at.round.place) { at.round.to = end; }
+  search->place = at.round.place ? state_.topics()[*at.round.place].name : std::string_view();
+  search->reach.is_place(search->place) ? resume(search) : enter_next_place(search);
 }
-
-void RemovalSearch::read(const SearchPtr& search, ReadState from, std::size_t events_max, Step step) {
-  turns_.later(scope_.guard([this, search, from, events_max, step] {
-    // A batch never comes once the node is gone.
-    reads_.read(search->selector, without_gaps(from), {.events_max = events_max, .bytes_max = kRemovalBatchBytes},
-                [this, search, step](const std::expected<ReadBatch, ReadError>& batch) {
-                  batch ? (this->*step)(search, *batch) : search->refuse_unreadable(start_error_of(batch.error()));
-                });
-  }));
-}
-
-/// A closed topic takes no tombstone, so its erased keys lose all their events.
-bool RemovalSearch::is_erased(const Search& search) const {
-  const auto topic = state_.topics().find(search.query.topic);
-  return topic && state_.tables().erased_keys.find(deleted_key(*topic, search.key)) != nullptr;
-}
-
-void RemovalSearch::add(Search& search, const ReadEvent& event) const {
-  wire::EventRemoval& removal = search.change.removal;
-  removal.events.push_back({.position = event.position, .offset = event.offset, .partition = partition_holding(event)});
-  const auto topic = state_.topics().find(search.query.topic);
-  const KeyTimers::Timer* const timer = topic ? state_.tables().key_timers.find(*topic, search.key) : nullptr;
-  if (timer != nullptr && timer->position == event.position) { removal.timer_due_ms = timer->due_ms(); }
-}
-
-// --- by offset
 
 void RemovalSearch::begin_at(const SearchPtr& search, RemovalQuery::ByOffset asked) {
   const std::string& topic = search->query.topic;
@@ -124,97 +125,169 @@ void RemovalSearch::begin_at(const SearchPtr& search, RemovalQuery::ByOffset ask
     return search->refuse(wire::RefusalKind::no_topic,
                           "topic '" + topic + "' has no offset " + std::to_string(asked.offset.value) + " yet");
   }
-  if (asked.offset < partition.first_offset) { return search->finish(); }
-  search->selector = {{Pattern::partition(topic, asked.partition)}};
-  reads_.start(search->selector, FromOffset{asked.offset},
-               [this, search](const std::expected<ReadStart, StartError>& start) {
+  if (asked.offset < partition.first_offset) { return begin_copies(search, {}); }
+  reads_.start(search->reach.topics(), FromOffset{asked.offset},
+               scope_.guard([this, search](const std::expected<ReadStart, StartError>& start) {
                  if (!start) { return search->refuse_unreadable(start.error()); }
-                 read(search, start->state, 1, &RemovalSearch::take_event);
-               });
+                 search->at.after = start->state.after;
+                 resume(search);
+               }));
 }
 
-void RemovalSearch::take_event(const SearchPtr& search, const ReadBatch& batch) {
-  const Offset wanted = std::get<RemovalQuery::ByOffset>(search->query.events).offset;
-  if (batch.events.empty() && !batch.up_to_date) { return read(search, batch.next, 1, &RemovalSearch::take_event); }
-  if (batch.events.empty() || batch.events.front().offset != wanted) { return search->finish(); }
-  const ReadEvent& event = batch.events.front();
-  search->key = event.entry->key(event.ordinal);
-  add(*search, event);
-  if (!search->change.removal.checks_keys || is_erased(*search)) { return search->finish(); }
-  search->selector = selector_of(std::vector{search->query.topic});
-  read(search, {.after = event.position}, kRemovalBatchEvents, &RemovalSearch::find_replacement);
-}
+// --- reading
 
-/// An event that is replaced stays so, which is why apply need not check again.
-void RemovalSearch::find_replacement(const SearchPtr& search, const ReadBatch& batch) {
-  const std::uint16_t partition = search->change.removal.events.front().partition;
-  const auto replaces = [&](const ReadEvent& event) { return search->has_key(event) && replaces_in(partition, event); };
-  if (std::ranges::any_of(batch.events, replaces)) { return search->finish(); }
-  if (batch.up_to_date || batch.next.after >= search->rest.last) { return search->refuse_latest(); }
-  if (clock_.steady_us() >= search->deadline_us) {
-    return search->refuse(wire::RefusalKind::overloaded,
-                          "no later event of its key was found in time; nothing was removed: raise the timeout");
+void RemovalSearch::resume(const SearchPtr& search) {
+  const bool has_done_its_share = search->scans_left == 0 || clock_.steady_us() >= search->pause_at_us;
+  const bool may_pause = search->has_read && !(search->is_by_offset() && search->at.stage == RemovalStage::originals);
+  if (has_done_its_share && may_pause) {
+    search->plan.next = search->at;
+    return end_page(search);
   }
-  read(search, batch.next, kRemovalBatchEvents, &RemovalSearch::find_replacement);
+  turns_.later(scope_.guard([this, search] { read(search); }));
 }
 
-// --- by key
-
-void RemovalSearch::begin_with(const SearchPtr& search, const RemovalQuery::ByKey& asked) {
-  if (asked.rest && (asked.rest->epoch != search->rest.epoch || asked.rest->last > search->rest.last)) {
-    return search->refuse(wire::RefusalKind::malformed, "`after` is of another log; begin again without it");
+void RemovalSearch::read(const SearchPtr& search) {
+  const RemovalCursor& at = search->at;
+  // Events that are gone need no removal, and so are no gap.
+  ReadState from{.after = at.after, .known_losses = wire::kAllLosses};
+  ReadLimits limits = kRemovalBatch;
+  limits.events_max = std::clamp<std::size_t>(search->scans_left, 1, limits.events_max);
+  Selector selector = search->reach.topics();
+  if (at.stage == RemovalStage::delayed) {
+    const auto envelope = search->reach.next_envelope(at.after);
+    if (!envelope || *envelope > state_.last_position()) { return end_reading(search); }
+    from.after = envelope->prev();
+    selector = selector_of_place(std::string(kScheduleTopic));
+  } else if (at.stage == RemovalStage::copies) {
+    selector = selector_of_place(search->place);
+  } else if (const auto* const asked = std::get_if<RemovalQuery::ByOffset>(&search->query.events)) {
+    from.offset_floor = asked->offset;
+    limits.events_max = 1;
   }
-  search->rest = asked.rest.value_or(search->rest);
-  search->key = asked.key;
-  // The table fills up to its last row. Once it is full, apply refuses the next event.
-  const std::size_t room = kRemovedEventsMax - state_.tables().removed_events.rows().size();
-  search->events_max = std::clamp<std::size_t>(room, 1, asked.events_max);
-  search->scans_left = asked.scan_max;
-  const std::size_t count = std::min(asked.scan_max, kRemovalBatchEvents);
-  if (search->change.removal.checks_keys && !is_erased(*search)) {
-    // A cursor is the client's word, so each request finds the tombstone. That is its first event, if the cursor is
-    // true.
-    read(search, {.after = search->rest.last, .direction = Direction::backward}, count, &RemovalSearch::find_tombstone);
-  } else {
-    read(search, {.after = search->rest.after}, count, &RemovalSearch::collect);
-  }
+  reads_.read(selector, from, limits, scope_.guard([this, search](const std::expected<ReadBatch, ReadError>& batch) {
+    batch ? take(search, *batch) : search->refuse_unreadable(start_error_of(batch.error()));
+  }));
 }
 
-void RemovalSearch::find_tombstone(const SearchPtr& search, const ReadBatch& batch) {
+void RemovalSearch::take(const SearchPtr& search, const ReadBatch& batch) {
+  RemovalCursor& at = search->at;
+  search->has_read = true;
+  search->scans_left -= std::min(search->scans_left, std::max<std::size_t>(batch.events.size(), 1));
   for (const ReadEvent& event : batch.events) {
-    if (event.position <= search->rest.after) { return search->finish(); }
-    if (!search->has_key(event)) { continue; }
-    if (!wire::is_tombstone(event.view().content_type, event.view().body)) { return search->refuse_latest(); }
-    search->rest.last = search->tombstone = event.position;
-    search->scans_left -= static_cast<std::size_t>(&event - batch.events.data());
-    return read(search, {.after = search->rest.after}, std::min(search->scans_left, kRemovalBatchEvents),
-                &RemovalSearch::collect);
-  }
-  if (batch.up_to_date) { return search->finish(); }
-  search->rest.last = batch.next.after;
-  search->scans_left -= batch.events.size();
-  resume(search, batch.next, &RemovalSearch::find_tombstone);
-}
-
-void RemovalSearch::collect(const SearchPtr& search, const ReadBatch& batch) {
-  for (const ReadEvent& event : batch.events) {
-    if (event.position > search->rest.last || event.position == search->tombstone) { return search->finish(); }
-    if (!search->has_key(event)) { continue; }
-    if (search->change.removal.events.size() == search->events_max) {
-      search->rest.after = event.position.prev();
-      return search->finish(search->rest);
+    if (event.position > search->end()) { return end_reading(search); }
+    if (!search->selects(event)) { continue; }
+    at.after = event.position.prev();
+    if (search->selected.size() == search->events_max) {
+      search->plan.next = at;
+      return end_page(search);
     }
-    add(*search, event);
+    select(*search, event);
   }
-  if (batch.up_to_date || batch.next.after >= search->rest.last) { return search->finish(); }
-  search->rest.after = batch.next.after;
-  search->scans_left -= batch.events.size();
-  resume(search, batch.next, &RemovalSearch::collect);
+  at.after = std::max(at.after, batch.next.after);
+  const bool has_its_event = search->is_by_offset() && at.stage == RemovalStage::originals && !batch.events.empty();
+  batch.up_to_date || at.after >= search->end() || has_its_event ? end_reading(search) : resume(search);
 }
 
-void RemovalSearch::resume(const SearchPtr& search, ReadState from, Step step) {
-  if (search->scans_left == 0 || clock_.steady_us() >= search->pause_at_us) { return search->finish(search->rest); }
-  read(search, from, std::min(search->scans_left, kRemovalBatchEvents), step);
+void RemovalSearch::select(Search& search, const ReadEvent& event) const {
+  const std::string_view name = values::whole_topic(event.entry->topic(event.ordinal));
+  const auto topic = state_.topics().find(name);
+  if (!topic) { return; }
+  search.at.round.is_last = false;
+  SelectedEvent& selected = search.selected.emplace_back();
+  selected.before = search.at;
+  selected.event = {.position = event.position,
+                    .offset = event.offset,
+                    .partition = partition_holding(event),
+                    .topic = static_cast<std::uint32_t>(topic->value)};
+  if (search.at.stage == RemovalStage::delayed) {
+    selected.event.kind = RemovedKind::delayed;
+    search.plan.again = search.first;
+    return;
+  }
+  const bool is_original = search.at.stage == RemovalStage::originals;
+  selected.event.kind = is_original ? RemovedKind::original : RemovedKind::letter;
+  if (is_original && search.is_by_offset()) { search.at.round.from = event.position; }
+  selected.key = event.entry->key(event.ordinal);
+  selected.is_tombstone = event.entry->is_tombstone(event.ordinal);
+  selected.is_of_whole_key = is_original && search.reach.takes_whole_keys();
+  const EventId id{.source = event.entry->source(event.ordinal), .id = event.entry->id(event.ordinal)};
+  if (!id.id.empty() && state_.topics().find_forever(name)) { selected.event.id_hash = hash_of(name, id).low; }
+}
+
+// --- from one stage to the next
+
+void RemovalSearch::end_reading(const SearchPtr& search) {
+  RemovalCursor& at = search->at;
+  if (at.stage == RemovalStage::copies) { return enter_next_place(search); }
+  if (at.stage == RemovalStage::originals) { return begin_copies(search, at.round.from); }
+  // What was delivered meanwhile is among the originals. Half way through an entry, it may be in neither place.
+  if (!state_.is_applying()) { at = {.epoch = at.epoch, .after = {}, .last = state_.last_position()}; }
+  resume(search);
+}
+
+void RemovalSearch::begin_copies(const SearchPtr& search, Position from) {
+  if (!search->has_details()) { return end_page(search); }
+  search->at.stage = RemovalStage::copies;
+  // A copy may be on its way even if its event is gone. So a write must follow, whatever was found.
+  const bool is_last = search->selected.empty() && !search->reach.next_place({});
+  search->at.round = {.from = from, .to = state_.last_position(), .is_last = is_last};
+  enter_next_place(search);
+}
+
+void RemovalSearch::enter_next_place(const SearchPtr& search) {
+  auto place = search->reach.next_place(search->place);
+  if (!place) { return end_round(search); }
+  search->place = *std::move(place);
+  const auto topic = state_.topics().find_live(search->place);
+  if (!topic) {
+    return turns_.later(scope_.guard([this, search] { enter_next_place(search); }));
+  }
+  search->at.round.place = topic;
+  search->at.after = search->at.round.from;
+  resume(search);
+}
+
+void RemovalSearch::end_round(const SearchPtr& search) {
+  RemovalCursor& at = search->at;
+  if (!at.round.is_last && !search->query.is_dry_run) {
+    at.round = {.from = at.round.to, .to = at.round.to, .is_last = true};
+    search->plan.next = at;
+    search->plan.ends_round = true;
+  }
+  end_page(search);
+}
+
+// --- the plan
+
+void RemovalSearch::end_page(const SearchPtr& search) {
+  const auto is_selected = [search](const ReadEvent& event) {
+    return search->reach.is_original(event, search->at.last) || search->reach.is_letter(event, search->at.last);
+  };
+  keys_.check(std::move(search->selected), is_selected, search->pause_at_us,
+              [this, search](std::expected<RemovalKeys::Checked, StartError> checked) {
+                checked ? search->respond(state_, *std::move(checked)) : search->refuse_unreadable(checked.error());
+              });
+}
+
+void RemovalSearch::Search::respond(const StateView& state, RemovalKeys::Checked checked) {
+  wire::EventRemoval& removal = plan.change.removal;
+  if (checked.count < checked.events.size()) {
+    plan.next = std::move(checked.events[checked.count].before);
+    plan.ends_round = false;
+    checked.events.resize(checked.count);
+  }
+  for (SelectedEvent& each : checked.events) {
+    const Topic topic = state.topics()[TopicId{each.event.topic}];
+    if (!each.stays) {
+      removal.events.push_back(each.event);
+    } else if (!topic.removed && (!each.is_tombstone || is_by_offset())) {
+      plan.current.push_back({.topic = std::string(topic.name), .key = std::move(each.key)});
+    }
+  }
+  std::ranges::sort(removal.events, {}, &wire::EventRemoval::Event::position);
+  if (checked.rests_on_others) { removal.last_removal = last_removal; }
+  if (!removal.has_details) { drop_details(removal); }
+  done(std::move(plan));
 }
 
 }  // namespace weir::broker

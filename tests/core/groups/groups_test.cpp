@@ -71,6 +71,57 @@ TEST_F(GroupsTest, AreCreatedOnceAndKeepWhatIsNotNamed) {
   EXPECT_EQ(group().patterns, (std::vector<std::string>{"t", "u/**"}));
 }
 
+TEST_F(GroupsTest, TakeTheStartOfADeclarationOnlyWhenTheyAreCreated) {
+  log.apply(level_entry(wire::Level::declarations));
+  const wire::GroupChange declared{
+      .group = "g", .patterns = {"t"}, .start = wire::GroupStart::latest, .start_if_new = true};
+  EXPECT_EQ(outcome(log.change(declared)), "created 10 g1");
+  log.publish({{.events = {{.body = "backlog"}}}});
+  EXPECT_EQ(outcome(log.change(declared)), "unchanged 10 g1");
+}
+
+TEST_F(GroupsTest, ComparePatternsAsSetsOnceAllMembersDo) {
+  log.change({.group = "g", .patterns = {"t", "u"}});
+  wire::GroupChange create{.group = "g", .action = wire::GroupAction::create, .patterns = {"u", "t"}};
+  EXPECT_EQ(outcome(log.change(create)), "conflict(0)") << "as earlier releases apply it";
+  log.apply(level_entry(wire::Level::declarations));
+  EXPECT_EQ(outcome(log.change(create)), "unchanged 0 g1");
+  create.dead_letters = wire::DeadLetters{.max_deliveries = 3, .topic = "dead"};
+  EXPECT_THAT(detail(create), HasSubstr("other settings: max_deliveries, dead_letter;"));
+}
+
+TEST_F(GroupsTest, GainNoTopicWhoseEventsTheyHavePassedSinceThePlan) {
+  log.apply(level_entry(wire::Level::declarations));
+  put();
+  const wire::GroupChange wider{
+      .group = "g", .patterns = {"t", "u"}, .planned_for = patterns_digest({"t"}), .clear_to = Position{10}};
+  log.publish({{.events = {{.body = "11"}}}});
+  log.publish({{.events = {{.topic = "u", .body = "12"}}}});
+  log.publish({{.events = {{.body = "13"}}}});
+  commit(0, 13);
+  EXPECT_EQ(outcome(log.change(wider)), "moved_on(0)");
+  seek(wire::GroupStart::position, 11);
+  EXPECT_THAT(outcome(log.change(wider)), testing::StartsWith("changed 11")) << "it has passed only its own events";
+  EXPECT_EQ(outcome(log.change(wider)), "moved_on(0)") << "the plan was for other topics";
+}
+
+TEST_F(GroupsTest, RefuseClaimsAndLanesThatWerePlannedForOtherTopics) {
+  log.apply(level_entry(wire::Level::declarations));
+  const wire::GroupOrder order{.by = wire::OrderBy::key, .lanes = 1};
+  log.change({.group = "g", .patterns = {"t", "u"}, .order = order});
+  const std::vector<wire::GroupPart> parts{{.lane = 0, .count = 3, .from = {}, .to = Position{3}}};
+  for (wire::GroupChange planned :
+       {wire::GroupChange{.group = "g", .action = wire::GroupAction::queue, .to = Position{3}},
+        wire::GroupChange{.group = "g", .action = wire::GroupAction::claim, .lease_ms = 100}}) {
+    planned.order = order;
+    planned.parts = parts;
+    planned.planned_for = patterns_digest({"t"});
+    EXPECT_EQ(outcome(log.change(planned)), "moved_on(0)");
+    planned.planned_for = patterns_digest({"u", "t"});
+    EXPECT_TRUE(std::holds_alternative<wire::GroupChanged>(log.change(planned).outcomes.at(0)));
+  }
+}
+
 TEST_F(GroupsTest, HandOutRangesBehindEachOther) {
   put();
   EXPECT_EQ(claim(0, 3), "claimed 0 g2 L1");

@@ -11,93 +11,12 @@
 #include "broker/core/state/query/removed_search.hpp"
 #include "tests/support/core/instructions.hpp"
 #include "tests/support/core/kafka_samples.hpp"
-#include "tests/support/core/packed_node.hpp"
+#include "tests/support/core/removing_node.hpp"
 #include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 
 namespace weir::broker::test {
 namespace {
-
-/// Packs only when it is told to, by `packs` and a restart.
-struct RemovingNode {
-  using ByKey = RemovalQuery::ByKey;
-
-  /// An event for each letter, which is its key. A capital deletes the key.
-  void publish(std::string_view letters, const std::string& topic = "t") {
-    wire::PublishBuilder builder;
-    for (const char letter : letters) {
-      const std::string key(1, static_cast<char>(letter | ' '));
-      builder.add({.topic = topic, .key = key, .content_type = letter == key[0] ? "" : wire::kTombstoneType});
-    }
-    EXPECT_TRUE(std::holds_alternative<wire::Published>(on.write(builder.finish_view().value())));
-  }
-  void publish_one(const wire::EventView& event) {
-    wire::PublishBuilder builder;
-    builder.add(event);
-    EXPECT_TRUE(std::holds_alternative<wire::Published>(on.write(builder.finish_view().value())));
-  }
-  void set_compact(std::optional<bool> compact) {
-    wire::TopicChange change{.topic = "t", .action = wire::TopicAction::put, .settings = {}};
-    change.settings.compact = compact;
-    on.write(change);
-  }
-  void pack() {
-    packs = true;
-    on.restart();
-    on.pack_all();
-  }
-
-  PlannedRemoval plan(const RemovalQuery& query) {
-    std::optional<PlannedRemoval> planned;
-    on.node->plan_removal(query, 1'000, [&planned](PlannedRemoval found) { planned = std::move(found); });
-    on.settle();
-    return planned.value();
-  }
-  /// How many events went, or the refusal as text_of() has it.
-  std::string write(const PlannedRemoval& planned) {
-    if (!planned) { return text_of(planned.error()); }
-    if (planned->change.removal.events.empty()) { return "0"; }
-    const wire::Outcome outcome = on.write(planned->change);
-    const auto* const changed = std::get_if<wire::TopicChanged>(&outcome);
-    return changed == nullptr ? text_of(outcome) : std::to_string(changed->removed_count);
-  }
-  static RemovalQuery at(std::uint64_t offset, std::uint32_t partition = 0) {
-    return {.topic = "t", .events = RemovalQuery::ByOffset{Offset{offset}, partition}};
-  }
-  std::string remove(std::uint64_t offset, std::uint32_t partition = 0) { return write(plan(at(offset, partition))); }
-  /// The result of each request, up to the last.
-  std::string remove(ByKey asked) {
-    std::string results;
-    do {
-      const PlannedRemoval planned = plan({.topic = "t", .events = asked});
-      const std::string result = write(planned);
-      results += (results.empty() ? "" : " ") + result;
-      asked.rest = result.contains('(') ? std::nullopt : planned->next;
-    } while (asked.rest);
-    return results;
-  }
-
-  /// The offsets that a reader gets, and "gap".
-  std::string read(const From& from = FromEarliest{}, const std::string& pattern = "t") {
-    std::string offsets;
-    for (const std::string& line : on.read({pattern}, from, {.events_max = 3})) {
-      const std::size_t begin = line.find(' ') + 1;
-      offsets += offsets.empty() ? "" : " ";
-      offsets += line.starts_with("gap") ? "gap" : line.substr(begin, line.find(' ', begin) - begin);
-    }
-    return offsets;
-  }
-  ReadBatch page(const std::string& pattern, ReadState from) {
-    ReadBatch batch;
-    on.node->read(selector_of({pattern}), from, {.events_max = 100}, [&batch](auto got) { batch = *std::move(got); });
-    on.settle();
-    return batch;
-  }
-  [[nodiscard]] std::size_t waiting() const { return on.state().tables().removed_events.rows().size(); }
-
-  bool packs = false;
-  PackedNode on{[this](NodeConfig& config) { config.packs.after_ms = packs ? 1'000 : 1'000'000'000; }};
-};
 
 class RemovedEvent : public testing::Test, public RemovingNode {};
 
@@ -130,12 +49,14 @@ TEST_F(RemovedEvent, IsAHoleInTheLogAfterARestartAndInAPack) {
 
 TEST_F(RemovedEvent, MustHaveExisted) {
   EXPECT_EQ(remove(0), "no_topic(0)");
-  EXPECT_EQ(remove(ByKey{.key = "a"}), "no_topic(0)");
+  EXPECT_EQ(remove(by_key("a")), "0");
   publish("a");
   EXPECT_EQ(remove(1), "no_topic(0)");
   EXPECT_EQ(remove(0, 1), "no_topic(0)");
-  EXPECT_EQ(remove(ByKey{.key = "b"}), "0");
-  EXPECT_EQ(remove(ByKey{.key = "a", .rest = RemovalCursor{"eother", {}, Position{1}}}), "malformed(0)");
+  EXPECT_EQ(remove(by_key("b")), "0");
+  RemovalQuery foreign = by_key("a");
+  foreign.rest = RemovalCursor{.epoch = "eother", .after = {}, .last = Position{1}};
+  EXPECT_EQ(remove(foreign), "malformed(0)");
   EXPECT_EQ(read(), "0");
 }
 
@@ -148,8 +69,8 @@ TEST_F(RemovedEvent, IsCountedOnceIfTwoRequestsHaveFoundIt) {
 
 TEST_F(RemovedEvent, OfAKeyGoesOldestFirstAndOnlyIfItWasThereAtTheFirstRequest) {
   publish("aabaaxxxxxa");
-  ByKey asked{.key = "a", .events_max = 2, .scan_max = 4};
-  const PlannedRemoval first = plan({.topic = "t", .events = asked});
+  RemovalQuery asked = paged(by_key("a"), 2, 4);
+  const PlannedRemoval first = plan(asked);
   EXPECT_EQ(write(first), "2");
   EXPECT_EQ(read(), "2 3 4 5 6 7 8 9 10");
   publish("a");
@@ -189,18 +110,24 @@ TEST_F(RemovedEvent, KeepsItsIdAndIsNoLag) {
   EXPECT_EQ(on.groups().at(0).lag, 0U);
 }
 
-TEST_F(RemovedEvent, IsNeverTheLatestOfItsKeyInATopicThatWasEverCompacted) {
+TEST_F(RemovedEvent, IsNotTheLatestOfItsKeyWhileItsTopicIsCompacted) {
   set_compact(true);
   publish("aabaAbxxxxx");
-  set_compact(false);
-  for (const std::uint64_t latest : {4U, 5U}) { EXPECT_EQ(remove(latest), "conflict(0)"); }
-  EXPECT_EQ(remove(ByKey{.key = "b"}), "conflict(0)");
+  EXPECT_EQ(remove(4), "current a");
+  EXPECT_EQ(remove(5), "current b");
+  EXPECT_EQ(remove(by_key("b")), "current b");
   EXPECT_EQ(remove(2), "1");
-  EXPECT_EQ(remove(ByKey{.key = "a", .events_max = 2, .scan_max = 4}), "0 2 1");
+  EXPECT_EQ(remove(paged(by_key("a"), 2, 4)), "2 1");
   EXPECT_EQ(read(), "4 5 6 7 8 9 10");
-  EXPECT_EQ(remove(ByKey{.key = "a"}), "0");
-  const RemovalCursor made_up{on.node->status().epoch, {}, Position{6}};
-  EXPECT_EQ(remove(ByKey{.key = "b", .rest = made_up}), "conflict(0)");
+  EXPECT_EQ(remove(by_key("a")), "0");
+  RemovalQuery made_up = by_key("x");
+  made_up.rest = RemovalCursor{.epoch = on.node->status().epoch, .after = Position{10}, .last = Position{11}};
+  EXPECT_EQ(remove(made_up), "current x");
+  keeps_current = true;
+  EXPECT_EQ(remove(by_key("x")), "4");
+  set_compact(false);
+  EXPECT_EQ(remove(5), "1");
+  EXPECT_EQ(read(), "4 10");
 }
 
 TEST_F(RemovedEvent, IsRefusedIfCompactionWasTurnedOnSinceItWasFound) {
@@ -227,7 +154,7 @@ TEST_F(RemovedEvent, MayBeAnyOfAKeyThatWasErasedFromAClosedTopic) {
   on.write(wire::TopicChange{
       .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash("a")});
   EXPECT_EQ(remove(2), "1");
-  EXPECT_EQ(remove(ByKey{.key = "a"}), "1");
+  EXPECT_EQ(remove(by_key("a")), "1");
   EXPECT_EQ(read(), "1 3");
 }
 
@@ -244,7 +171,7 @@ TEST_F(RemovedEvent, IsReplacedByAKafkaRecordOnlyInItsOwnPartition) {
   };
   record(1);
   record(0);
-  EXPECT_EQ(remove(0, 1), "conflict(0)");
+  EXPECT_EQ(remove(0, 1), "current k");
   record(1);
   EXPECT_EQ(remove(0, 1), "1");
   EXPECT_EQ(read(), "0 1");
@@ -262,7 +189,7 @@ TEST_F(RemovedEvent, LosesItsRowWithAFloorOrWithItsTopic) {
   EXPECT_EQ(waiting(), 1U);
   on.write(wire::TopicChange{.topic = "t", .action = wire::TopicAction::remove, .settings = {}});
   EXPECT_EQ(waiting(), 0U);
-  EXPECT_EQ(on.state().tables().removed_events.digest(), 0U);
+  EXPECT_TRUE(on.state().tables().removed_events.by_topic().empty() && on.state().tables().last_holes.rows().empty());
 }
 
 TEST_F(RemovedEvent, IsNotPushedByAMemberThatAppliesItTogetherWithItsRemoval) {
@@ -359,9 +286,12 @@ TEST(RemovalCosts, AFullTableRefusesMoreAndCostsOtherTopicsNothing) {
   };
   const std::vector<std::uint64_t> before = costs();
   EXPECT_EQ(node.remove(100'999), "1");
-  EXPECT_THAT(node.remove(RemovingNode::ByKey{.key = "a"}), testing::EndsWith(" 1000 999 quota(0)"));
+  EXPECT_THAT(node.remove(RemovingNode::by_key("a")), testing::EndsWith(" 1000 999 quota(0)"));
   EXPECT_EQ(node.waiting(), kRemovedEventsMax);
   EXPECT_EQ(node.remove(100'999), "0");
+  RemovalQuery dry_run = RemovingNode::by_key("a");
+  dry_run.is_dry_run = true;
+  EXPECT_GT(node.plan(dry_run).value().change.removal.events.size(), 900U) << "it needs no room";
   const std::vector<std::uint64_t> after = costs();
   // A look-up for each of the 100 events would take three times the margin.
   for (std::size_t i = 0; i < before.size(); ++i) { EXPECT_LE(after[i], before[i] + 4'000) << i; }
@@ -372,7 +302,7 @@ TEST(RemovalCosts, OfAGroupsLagAreFarBelowThoseOfItsRemovedEvents) {
   RemovingNode node;
   for (std::uint64_t n = 0; n < kRemoved; n += 1'000) { node.publish(std::string(1'000, 'a')); }
   node.publish("bbb");
-  node.remove(RemovingNode::ByKey{.key = "a"});
+  node.remove(RemovingNode::by_key("a"));
   ASSERT_EQ(node.waiting(), kRemoved);
   const Selector selector = selector_of({"t"});
   for (const std::uint64_t after : {0U, 1U, 63U, 64U, 12'345U, 19'999U, 20'000U}) {
@@ -384,6 +314,40 @@ TEST(RemovalCosts, OfAGroupsLagAreFarBelowThoseOfItsRemovedEvents) {
   std::size_t looks = kLooksPerTurn;
   const auto count = [&] { static_cast<void>(count_removed(node.on.state(), selector, Position{5}, looks)); };
   EXPECT_LT(instructions_of(count), 3 * kRemoved) << "a walk takes more than ten for each";
+}
+
+TEST(RemovalCosts, RowsBelowAFloorGoInSteps) {
+  RemovedEvents table;
+  for (std::uint64_t n = 0; n < 100; ++n) { table.add(Position{n + 1}, {TopicId{1}, Offset{n}}); }
+  table.drop_before(TopicId{1}, Offset{90});
+  EXPECT_FALSE(table.resume_dropping(40));
+  EXPECT_EQ(table.rows().size(), 60U);
+  EXPECT_TRUE(table.resume_dropping(60));
+  EXPECT_EQ(table.rows().size(), 10U);
+}
+
+TEST(RemovalCosts, ByAFilterAreThoseOfItsRead) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  const EventFilter filter{.sources = {"erika"}};
+  std::vector<std::uint64_t> of_read;
+  std::vector<std::uint64_t> of_removal;
+  for (const std::size_t events : {10U, 90U}) {
+    RemovingNode node;
+    node.on.publish({.events = std::vector<Event>(events, {.source = "bob"})});
+    node.on.publish({.events = std::vector<Event>(10 * events, {.topic = "other"})});
+    const auto take = [&filter](const std::expected<ReadBatch, ReadError>& batch) {
+      EXPECT_TRUE(std::ranges::none_of(batch->events, [&](const ReadEvent& event) { return filter.matches(event); }));
+    };
+    const auto read = [&] {
+      node.on.node->read(selector_of({"t"}), {}, {}, take);
+      node.on.settle();
+    };
+    const auto remove = [&] { node.remove({.topic = "t", .events = filter}); };
+    remove();
+    of_read.push_back(instructions_of(read));
+    of_removal.push_back(instructions_of(remove));
+  }
+  EXPECT_LE(2 * (of_removal[1] - of_removal[0]), 3 * (of_read[1] - of_read[0])) << "for each further event";
 }
 
 TEST(RemovalCosts, ACheckpointOnlyCopiesAFullTableThatHasNotChanged) {

@@ -58,6 +58,13 @@ TEST(FilterIndex, AnEventVisitsOnlyTheFilterWithItsKeyAndItsHeader) {
   EXPECT_EQ(filters.index.counts().visits, 1U);
 }
 
+TEST(FilterIndex, AnEventVisitsOnlyTheFilterWithItsSource) {
+  IndexedFilters filters;
+  for (int user = 0; user < 20; ++user) { filters.add({.keys = {"k"}, .sources = {std::to_string(user)}}); }
+  EXPECT_THAT(filters.find(filters.next_event({.source = "7", .key = "k"})), testing::ElementsAre(&filters.all[7]));
+  EXPECT_EQ(filters.index.counts().visits, 1U);
+}
+
 TEST(FilterIndex, FiltersWithManyKeysAndValuesAreListedUnderWhatDiffers) {
   IndexedFilters filters;
   for (int user = 0; user < 100; ++user) {
@@ -98,13 +105,15 @@ TEST(FilterIndex, FindsWhatAScanFinds) {
       const char* const header = name();
       filter.headers[header].insert(word());
     }
+    if (dice() % 6 == 0) { filter = {}; }
+    for (std::uint64_t left = filter.is_empty() ? 2 : dice() % 3; left > 0; --left) { filter.sources.insert(word()); }
     filters.add(filter);
     if (dice() % 2 == 0) {
       filters.index.remove(filters.all.front());
       filters.all.pop_front();
     }
-    const ReadEvent event =
-        filters.next_event({.key = word(), .headers = {{name(), word()}, {name(), word()}, {"X", word()}}});
+    const ReadEvent event = filters.next_event(
+        {.source = word(), .key = word(), .headers = {{name(), word()}, {name(), word()}, {"X", word()}}});
     std::multiset<FilterIndex::Owner*> scanned;
     for (IndexedFilters::Filtered& each : filters.all) {
       if (each.filter.matches(event)) { scanned.insert(&each); }

@@ -84,7 +84,7 @@ std::vector<TableUse> uses_of_topics() {
                      .topic = "t", .action = wire::TopicAction::erase_key, .settings = {}, .key = wire::key_hash(row)});
            },
        .prepare = [](PackedNode& on) { on.publish({.events = {{.closes = true}}}); }},
-      {.tables = {"removed_events"},
+      {.tables = {"removed_events", "last_holes", "retractions"},
        .add =
            [](PackedNode& on, const std::string& /*row*/) {
              publish_one(on, {.topic = "t"});
@@ -93,6 +93,11 @@ std::vector<TableUse> uses_of_topics() {
              change.removal.events = {{last, Offset{last.value - 1}}};
              accepted(on, change);
            }},
+  };
+}
+
+std::vector<TableUse> uses_of_timers() {
+  return {
       {.tables = {"schedule"},
        .add = [](PackedNode& on,
                  const std::string& row) { publish_one(on, in_envelope({.topic = "t", .id = row}, "+900000")); },
@@ -102,6 +107,12 @@ std::vector<TableUse> uses_of_topics() {
                                               [](const auto& page) { EXPECT_EQ(page.value().waiting.size(), 1U); });
            },
        .prepare = [](PackedNode& on) { publish_one(on, in_envelope({.topic = "one"}, "+900000")); }},
+      {.tables = {"replaced_ids"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             const wire::EventView event{.topic = "t", .id = row, .key = "k", .headers = {{values::kReplaceMark, ""}}};
+             publish_one(on, in_envelope(event, "+900000"));
+           }},
       {.tables = {"retained_delays"},
        .add =
            [](PackedNode& on, const std::string& row) {
@@ -197,6 +208,7 @@ std::vector<TableUse> uses_of_kafka() {
 
 std::vector<TableUse> all_uses() {
   std::vector<TableUse> all = uses_of_topics();
+  std::ranges::move(uses_of_timers(), std::back_inserter(all));
   std::ranges::move(uses_of_clients(), std::back_inserter(all));
   std::ranges::move(uses_of_kafka(), std::back_inserter(all));
   return all;
@@ -384,7 +396,7 @@ TEST(TableCosts, OfPacksDoNotGrowEither) {
 }
 
 TEST(TableCosts, AreMeasuredForEveryTableThatGrows) {
-  std::set<std::string> measured{"levels", "upload_bound", "packs", "leaps"};
+  std::set<std::string> measured{"levels", "upload_bound", "packs", "leaps", "dropped_retractions"};
   for (const TableUse& use : all_uses()) { measured.insert(use.tables.begin(), use.tables.end()); }
   const std::set<std::string> tables{
 #define WEIR_TABLE(Class, member, section, lifecycle) #member,

@@ -84,6 +84,31 @@ TEST_F(TokensTest, ARepeatChangesNothingAndANameIsTakenOnce) {
   EXPECT_EQ(table(), before);
 }
 
+TEST_F(TokensTest, AreReplacedByTheirDigestUnlessNoAdminWouldBeLeft) {
+  const auto replacing = [](wire::TokenChange token) {
+    token.action = wire::TokenAction::replace;
+    return token;
+  };
+  log.apply(level_entry(wire::Level::declarations));
+  change(new_admin("admin"));
+  EXPECT_EQ(change(replacing(new_reader("reader"))), "no_token(0)") << "a removed token does not come back";
+  change(until(new_reader("reader"), 9'000));
+  const std::uint64_t before = digest();
+  auto other_secret = replacing(new_reader("reader"));
+  ++other_secret.digest[0];
+  EXPECT_EQ(change(other_secret), "no_token(0)");
+  EXPECT_EQ(change(replacing(until(new_admin("admin"), 9'000))), "conflict(0)");
+  EXPECT_EQ(digest(), before);
+
+  auto promoted = replacing(new_reader("reader"));
+  promoted.grants = new_admin("admin").grants;
+  EXPECT_EQ(change(promoted, 2'000), "changed");
+  EXPECT_EQ(table().at("reader"), Token::of(promoted, 1'000));
+  EXPECT_THAT(log.state.tokens().expiries(), SizeIs(0));
+  EXPECT_EQ(change(replacing(until(new_admin("admin"), 9'000))), "changed");
+  EXPECT_EQ(change(removal("reader")), "conflict(0)");
+}
+
 TEST_F(TokensTest, TheLastAdminThatNeverExpiresStays) {
   EXPECT_EQ(change(removal("admin")), "no_token(0)");
   change(new_admin("admin"));

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/core/ports/retention_limits.hpp"
+#include "broker/core/state/query/omitted_settings.hpp"
 #include "broker/core/state/tables/kafka/kafka_configs.hpp"
 #include "broker/core/state/tables/topics/inheritance.hpp"
 #include "tests/support/core/samples.hpp"
@@ -55,7 +56,21 @@ TEST_F(Omissions, ThatForgetIdsEarlierAreRefused) {
   EXPECT_EQ(missed("t", windowed(wire::Setting::of(kWeekMs + 1))), "without dedup");
   EXPECT_EQ(missed("t", windowed(wire::Setting::of(kWeekMs))), "");
   EXPECT_EQ(missed("t", windowed(kOff)), "");
-  EXPECT_EQ(missed("p/*", windowed(wire::Setting::of(1'000))), "without dedup") << "a topic may keep fewer events";
+  EXPECT_EQ(missed("p/*", windowed(wire::Setting::of(kWeekMs))), "");
+  EXPECT_EQ(missed("p/*", windowed(wire::Setting::of(kWeekMs + 1))), "without dedup");
+}
+
+TEST_F(Omissions, OfAPatternsWindowAreRefusedForATopicThatKeepsFewEvents) {
+  const TopicInfo few{.name = "p/few",
+                      .first_offset = {},
+                      .next_offset = {},
+                      .settings = wire::TopicSettings::from({{{}, {}, wire::Setting::of(1), {}}})};
+  const wire::TopicChange asked{.topic = "p/*", .settings = {}, .omitted = {.slots = 0x1F}};
+  set("**", aged(kOff));
+  set("p/*", windowed(wire::Setting::of(kRetainedWindowMsMin + 1)));
+  EXPECT_TRUE(check_omissions(asked, log.state.topics().defaults(), few));
+  set("p/*", windowed(wire::Setting::of(kRetainedWindowMsMin)));
+  EXPECT_FALSE(check_omissions(asked, log.state.topics().defaults(), few)) << "retained lasts at least so long";
 }
 
 TEST_F(Omissions, CountWhatPatternsWouldPassOn) {

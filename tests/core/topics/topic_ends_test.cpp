@@ -278,6 +278,10 @@ TEST_F(TopicEnds, ForgottenTopicsLeaveNothingInTheSavedState) {
   for (const char* const prefix : {"a/1/", "a/2/", "a/3/"}) {
     on.publish(to_topics_of_their_own(3'000, prefix));
     on.pass_ms(2 * kExpireMs);
+    // Readers that follow removals are told for a week. Then each entry drops some of the records.
+    on.clock.suspend_ms(kRetractionsKeptMs);
+    on.pass_ms(100);
+    for (int entries = 0; entries < 200; ++entries) { change(expiring("a/**")); }
     sizes.push_back(on.state().save().size());
   }
   EXPECT_EQ(topics().forgotten().count(), 9'000U);

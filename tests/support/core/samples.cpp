@@ -9,6 +9,7 @@
 #include "broker/core/writing/commands.hpp"
 #include "values/event_marks.hpp"
 #include "wire/entry_checksum.hpp"
+#include "wire/framer.hpp"
 
 namespace weir::broker::test {
 
@@ -44,6 +45,10 @@ raft::Bytes bytes_of(const Request& request) {
 wire::PublishView view_of(const Request& request) {
   auto view = wire::PublishView::verify(bytes_of(request));
   if (!view) { throw std::runtime_error(view.error().text); }
+  std::size_t budget = SIZE_MAX;
+  if (request.is_framed && !wire::Framer(1).resume(*view, budget)) {
+    throw std::runtime_error("framing is unfinished");
+  }
   return *view;
 }
 
@@ -292,8 +297,8 @@ std::string text_of(const wire::Outcome& outcome) {
       return "published_before " + std::to_string(claimed->original.offset.value) + "@" +
              std::to_string(claimed->original.position.value);
     }
-    constexpr std::array kWhat{"",         "claimed_now", "claimed_before", "",
-                               "released", "unclaimed",   "scheduled",      "cancelled"};
+    constexpr std::array kWhat{"",          "claimed_now", "claimed_before", "",        "released",
+                               "unclaimed", "scheduled",   "cancelled",      "replaced"};
     text = kWhat.at(static_cast<std::size_t>(claimed->state));
     if (claimed->original.is_scheduled()) { text += " " + place_of(claimed->original); }
     if (!claimed->owner.empty()) { text += " " + claimed->owner; }
@@ -309,7 +314,7 @@ std::string text_of(const wire::Outcome& outcome) {
            " g" + std::to_string(group->generation) + (group->lease == 0 ? "" : " L" + std::to_string(group->lease)) +
            (group->deliveries == 0 ? "" : " x" + std::to_string(group->deliveries)) + parts_of(*group);
   } else if (const auto* token = std::get_if<wire::TokenChanged>(&outcome)) {
-    constexpr std::array kWhat{"", "created", "unchanged", "removed"};
+    constexpr std::array kWhat{"", "created", "unchanged", "removed", "changed"};
     text = kWhat.at(static_cast<std::size_t>(token->what));
   } else if (const auto* kafka = std::get_if<wire::KafkaChanged>(&outcome)) {
     constexpr std::array kResult{

@@ -41,6 +41,7 @@ struct Request {
   std::vector<wire::GroupPosition> commits{};  ///< with a key or a commit it is a batch
   std::string key{};
   std::uint64_t principal = 0;
+  bool is_framed = false;  ///< all bodies are in frames, in view_of() and in entries
 };
 
 /// Events without text, each to its own topic.

@@ -12,6 +12,10 @@ Admin::Admin(const Kernel& kernel)
 
 Admin::~Admin() = default;
 
+std::optional<wire::Refused> Admin::foresee(const wire::TopicChange& asked, const Defaults& defaults) const {
+  return node_.state.topics().check_settings(asked, defaults);
+}
+
 void Admin::change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done) {
   if (node_.changes.change(change, timeout_ms, std::move(done))) { node_.loop.settle(); }
 }

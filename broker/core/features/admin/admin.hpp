@@ -5,14 +5,17 @@
 #include <expected>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/core/feature.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/ports/reading.hpp"
+#include "wire/outcome.hpp"
 
 namespace weir::broker {
 
+class Defaults;
 class LogOutlines;
 
 class Admin final : public Feature {
@@ -33,6 +36,8 @@ class Admin final : public Feature {
   /// Takes this node out of service for maintenance, or puts it back; a restart also puts it back. A drained node
   /// accepts no writes and leads only while nobody else can. It still votes and serves reads.
   [[nodiscard]] std::expected<void, ChangeRefusal> set_duty(Duty duty);
+  /// Why a topic's partitions or expiry would be refused under these defaults.
+  [[nodiscard]] std::optional<wire::Refused> foresee(const wire::TopicChange& asked, const Defaults& defaults) const;
   /// Returns up to `limit` (<= 1000) entries, starting at `from`; if that is 0, the last `limit` entries.
   void log_outline(raft::Index from, std::uint32_t limit,
                    std::move_only_function<void(std::expected<LogOutline, ReadError>)> done);

@@ -181,6 +181,8 @@ void Tiering::add_bucket(Purged& purged) const {
   const std::uint64_t now_ms =
       node_.log_time.cluster_ms(node_.clock).value_or(node_.log_time.own_clock_ms(node_.clock));
   purged.bucket_by_ms = now_ms + ArchiveWriter::state_pause_ms(limits) + limits.delete_after_ms + margin_ms;
+  if (node_.disk.bucket()->keeps_versions()) { purged.bucket_keeps.emplace_back("versions"); }
+  if (!node_.members.config().ancestors.empty()) { purged.bucket_keeps.emplace_back("earlier-clusters"); }
 }
 
 void Tiering::give_up_pack(std::uint64_t number, GiveUp how, GiveUpDone done) {

@@ -5,6 +5,7 @@
 #include "broker/core/features/groups/dead_letter_writer.hpp"
 #include "broker/core/features/groups/dispatcher.hpp"
 #include "broker/core/kernel.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 
 namespace weir::broker {
 
@@ -21,8 +22,19 @@ std::optional<GroupInfo> ConsumerGroups::group(std::string_view name, GroupDetai
   return node_.listings.group(name, detail);
 }
 
+std::optional<wire::Refused> ConsumerGroups::foresee(const wire::GroupChange& asked) const {
+  if (node_.state.kafka().groups.find(asked.group) != nullptr) {
+    return wire::refusal(wire::RefusalKind::conflict, "'" + asked.group + "' is a Kafka group; choose another name");
+  }
+  return node_.state.groups().refusal_of_put(asked, node_.state.level());
+}
+
 void ConsumerGroups::groups(GroupQuery query, Listings::GroupsDone done) {
   node_.listings.groups(std::move(query), std::move(done));
+}
+
+std::optional<Offset> ConsumerGroups::last_removal() const {
+  return broker::last_removal(node_.state);
 }
 
 void ConsumerGroups::list_tasks(TaskList& tasks) {

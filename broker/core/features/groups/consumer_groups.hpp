@@ -22,8 +22,12 @@ class ConsumerGroups final : public Feature {
 
   /// Does not fill in the lag.
   [[nodiscard]] std::optional<GroupInfo> group(std::string_view name, GroupDetail detail = GroupDetail::ranges) const;
+  /// Why the settings of a put or create would be refused now.
+  [[nodiscard]] std::optional<wire::Refused> foresee(const wire::GroupChange& asked) const;
   /// Lists groups with their lags, in as many turns as it takes.
   void groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done);
+  /// What a replay must expect, if it reads its letters now.
+  [[nodiscard]] std::optional<Offset> last_removal() const;
 
   void list_tasks(TaskList& tasks) override;
   void responded(const DecodedEntry& entry) override;

@@ -8,6 +8,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/digest.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "values/partition_name.hpp"
 
@@ -128,6 +129,7 @@ void DeadLetterWriter::read(Dead dead) {
     pass_over(dead);
     return;
   }
+  dead.last_removal = last_removal(state_);
   ReadState from;
   from.after = dead.to.prev();
   from.known_losses = wire::kAllLosses;
@@ -191,6 +193,7 @@ std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dea
   }
   wire::PublishBuilder builder;
   builder.add(letter);
+  if (dead.last_removal) { builder.expect(kLastRemovalName, *dead.last_removal); }
   builder.commit({.group = dead.group, .lease = dead.lease, .position = dead.to});
   auto bytes = builder.finish();
   if (!bytes) {
@@ -211,8 +214,11 @@ void DeadLetterWriter::pass_over(const Dead& dead) {
 
 /// After a refusal, the event stays with its group. It is dead again once the lease has expired.
 void DeadLetterWriter::stored(const Dead& dead, const wire::Outcome& outcome) {
-  --in_flight_;
   const auto* refused = std::get_if<wire::Refused>(&outcome);
+  if (refused != nullptr && refused->kind == wire::RefusalKind::moved_on && dead.last_removal != last_removal(state_)) {
+    return read(dead);  // it may be among the events that were removed
+  }
+  --in_flight_;
   if (refused == nullptr) {
     put_off_.erase(dead.group);
     return;

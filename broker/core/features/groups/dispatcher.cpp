@@ -11,6 +11,8 @@ namespace {
 constexpr std::uint64_t kRefusedPauseMs = 50;
 /// For the changes that no single want stands behind, and for catching up.
 constexpr std::uint32_t kRoundTimeoutMs = 5'000;
+/// A range usually begins with an event of its lane.
+constexpr ReadLimits kProbeLimits{.events_max = 64};
 
 [[nodiscard]] wire::GroupChanged without_lease(wire::GroupWhat what) {
   return {.what = what, .committed = {}};
@@ -35,30 +37,6 @@ constexpr std::uint32_t kRoundTimeoutMs = 5'000;
 
 [[nodiscard]] bool is_any_want(const WaitingWant& /*want*/) {
   return true;
-}
-
-/// Whether as many events were removed from its stretch as the range has, among them its last. Some may be of other
-/// lanes, so this is no proof that it is empty.
-[[nodiscard]] bool seems_removed(const GroupRange& range, const RemovedEvents::Rows& removed) {
-  auto row = removed.find(range.to);
-  if (row == removed.end()) { return false; }
-  std::uint64_t count = 1;
-  while (count < range.events() && row != removed.begin() && (--row)->first > range.from) { ++count; }
-  return count == range.events();
-}
-
-/// A removed event must not hold up its lane for the delay of its nack. Once it is due, a claim finds its range empty.
-[[nodiscard]] std::vector<wire::GroupChange> retries_of_removed(const StateView& state, const std::string& name,
-                                                                const Group& group, std::uint64_t now_ms) {
-  std::vector<wire::GroupChange> retries;
-  const RemovedEvents& removed = state.tables().removed_events;
-  if (removed.empty() || !group.is_ordered()) { return retries; }
-  for (const auto& [key, head] : group.ranges.due()) {
-    if (!head->was_given_back() || key.first <= now_ms || !seems_removed(*head, removed.rows())) { continue; }
-    retries.push_back({.group = name, .action = wire::GroupAction::retry, .to = head->to, .order = group.order});
-    retries.back().parts = {{.lane = head->lane, .count = 1, .from = head->from, .to = head->to}};
-  }
-  return retries;
 }
 
 }  // namespace
@@ -201,13 +179,28 @@ void Dispatcher::begin(const DeskPtr& desk) {
   Groups::Now now = state_.now();
   now.time_ms = now_ms();
   desk->turn = desk->turn == ClaimPlan::Turn::retries ? ClaimPlan::Turn::new_events : ClaimPlan::Turn::retries;
-  const auto round =
-      std::make_shared<Round>(Round{.desk = desk,
-                                    .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
-                                    .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
-                                    .last_want = last_want_,
-                                    .generation = group->generation});
-  std::vector<wire::GroupChange> retries = retries_of_removed(state_, desk->group, *group, now.time_ms);
+  const auto round = std::make_shared<Round>(
+      Round{.desk = desk,
+            .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
+            .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
+            .last_want = last_want_,
+            .generation = group->generation,
+            .planned_for = now.level >= wire::Level::declarations ? patterns_digest(group->patterns) : 0});
+  desk->probe.begin(state_, *group, now.time_ms);
+  probe(round);
+}
+
+void Dispatcher::probe(const RoundPtr& round) {
+  const Desk& desk = *round->desk;
+  if (const auto from = desk.probe.next_read()) {
+    auto take = [this, round](const std::expected<ReadBatch, ReadError>& batch) {
+      if (!batch) { return read(round); }  // the other lanes need not wait for this one
+      round->desk->probe.take(*batch);
+      turns_.later(scope().guard([this, round] { probe(round); }));
+    };
+    return reads_.read(round->selector, *from, kProbeLimits, scope().guard(std::move(take)));
+  }
+  std::vector<wire::GroupChange> retries = desk.probe.retries(desk.group);
   if (retries.empty()) { return read(round); }
   round->writes = retries.size();
   for (wire::GroupChange& retry : retries) { propose(round, std::move(retry)); }
@@ -243,6 +236,7 @@ void Dispatcher::propose(const RoundPtr& round) {
   round->writes = claims.size() + (queue ? 1 : 0);
   if (queue) {
     queue->group = desk.group;
+    queue->planned_for = round->planned_for;
     propose(round, *std::move(queue));
   }
   for (std::size_t i = 0; i < claims.size(); ++i) { propose(round, std::move(served[i]), std::move(claims[i])); }
@@ -262,7 +256,8 @@ void Dispatcher::propose(const RoundPtr& round, WaitingWant want, ClaimPlan::Cla
                            .kind = claim.kind,
                            .order = round->plan.order(),
                            .parts = claim.parts,
-                           .claim_id = want.asked().claim_id};
+                           .claim_id = want.asked().claim_id,
+                           .planned_for = round->planned_for};
   const std::uint64_t left_us = want.job.deadline_us - std::min(want.job.deadline_us, clock_.steady_us());
   hooks_.write(std::move(change), static_cast<std::uint32_t>(left_us / 1000),
                scope().guard([this, round, want = std::move(want),

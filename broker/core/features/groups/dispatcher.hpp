@@ -16,6 +16,7 @@
 #include "broker/core/consensus/replica.hpp"
 #include "broker/core/features/groups/claim_plan.hpp"
 #include "broker/core/features/groups/group_timers.hpp"
+#include "broker/core/features/groups/lane_probe.hpp"
 #include "broker/core/features/groups/want_queue.hpp"
 #include "broker/core/reading/reads.hpp"
 #include "broker/core/state/entries/log_time.hpp"
@@ -61,6 +62,7 @@ class Dispatcher : public Task {
     ClaimPlan::Turn turn = ClaimPlan::Turn::retries;
     std::uint64_t waiter = 0;            ///< for new events; 0 = none
     std::uint64_t wake_ms = UINT64_MAX;  ///< the log time of the next round, if nothing happens before
+    LaneProbe probe = {};
   };
   struct Round {
     std::shared_ptr<Desk> desk;
@@ -68,7 +70,8 @@ class Dispatcher : public Task {
     ClaimPlan plan;
     std::uint64_t last_want = 0;  ///< when it began
     std::uint64_t generation = 0;
-    std::size_t writes = 0;  ///< that are not answered
+    std::uint64_t planned_for = 0;  ///< GroupChange::planned_for
+    std::size_t writes = 0;         ///< that are not answered
     bool was_refused = false;
   };
   using DeskPtr = std::shared_ptr<Desk>;
@@ -83,6 +86,8 @@ class Dispatcher : public Task {
   // --- a round, step by step
   void wake(std::string_view group);
   void begin(const DeskPtr& desk);
+  /// A removed event must not hold up its lane.
+  void probe(const RoundPtr& round);
   void read(const RoundPtr& round);
   void propose(const RoundPtr& round);
   /// A change that no want stands behind.

@@ -39,11 +39,18 @@ namespace {
   return packs.empty() ? last_ms : std::min(last_ms, packs[packs.size() - 1].last_time_ms);
 }
 
+[[nodiscard]] bool is_only_hole_left(const StateView& state, std::string_view partition, Offset next, Offset end) {
+  const LastHoles& holes = state.tables().last_holes;
+  const auto topic = holes.rows().empty() ? std::nullopt : state.topics().find(partition);
+  const LastHole* const hole = topic ? holes.find(*topic) : nullptr;
+  return hole != nullptr && hole->first <= next && hole->end == end;
+}
+
 /// Adds to the group what it has left to read of a partition from `next` on, and returns that lag.
 std::uint64_t add_lag(const StateView& state, KafkaGroupInfo& group, std::string_view partition,
                       const PartitionInfo& info, Offset next) {
   next = std::clamp(next, info.first_offset, info.next_offset);
-  const std::uint64_t lag = info.next_offset - next;
+  const std::uint64_t lag = is_only_hole_left(state, partition, next, info.next_offset) ? 0 : info.next_offset - next;
   group.lag += lag;
   if (lag > 0) {
     const std::uint64_t since_ms =

@@ -1,10 +1,17 @@
 #include "broker/core/state/apply/event_removal.hpp"
 
+#include <algorithm>
+#include <map>
 #include <optional>
+#include <ranges>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "broker/core/state/apply/replaced_ids.hpp"
+#include "broker/core/state/apply/retraction_records.hpp"
+#include "broker/core/state/query/removed_search.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -18,58 +25,135 @@ namespace {
   return position <= packs.last_position() && (place == rows.size() || position <= rows[place].after);
 }
 
-/// Nothing if the event is gone already.
-[[nodiscard]] std::optional<RemovedEvents::Row> removal_row(const Tables& tables, const std::string& topic,
-                                                            const wire::EventRemoval::Event& event) {
-  const std::string name = values::partition_name(topic, event.partition);
-  const auto partition = tables.topics.find_live(name);
-  if (!partition || !tables.topics.retains(name, event.offset, event.position) ||
-      tables.removed_events.contains(event.position) || is_in_dropped_pack(tables.packs, event.position)) {
-    return std::nullopt;
+/// An event that is still there.
+struct Going {
+  wire::EventRemoval::Event event;
+  TopicId partition;  ///< unused for a delayed event
+
+  [[nodiscard]] TopicId topic() const { return TopicId{event.topic}; }
+  [[nodiscard]] bool is_stored() const { return event.kind != wire::EventRemoval::Kind::delayed; }
+};
+
+/// Gives the events of an entry from below Level::selected_removals their details.
+[[nodiscard]] std::vector<wire::EventRemoval::Event> detailed(const wire::EventRemoval& removal, TopicId topic) {
+  std::vector<wire::EventRemoval::Event> events = removal.events;
+  for (wire::EventRemoval::Event& event : events) {
+    event.topic = static_cast<std::uint32_t>(topic.value);
+    event.is_replaced = removal.checks_keys;
+    event.timer_due_ms = removal.timer_due_ms;
   }
-  return RemovedEvents::Row{.topic = *partition, .offset = event.offset};
+  return events;
 }
 
-/// The timer holds the key, and would publish a tombstone with it.
-void end_timer_of_removed(KeyTimers& timers, std::uint64_t due_ms, Position position) {
-  const auto timer = timers.queue().find({due_ms, position});
-  if (timer != timers.queue().end()) { timers.erase(KeyTimers::Key(timer->second->first)); }
+[[nodiscard]] std::vector<Going> still_there(const Tables& tables,
+                                             const std::vector<wire::EventRemoval::Event>& events) {
+  std::vector<Going> going;
+  for (const wire::EventRemoval::Event& event : events) {
+    if (event.kind == wire::EventRemoval::Kind::delayed) {
+      if (tables.schedule.find(event.position) != nullptr) { going.push_back({.event = event, .partition = {}}); }
+      continue;
+    }
+    const std::string name = values::partition_name(tables.topics[TopicId{event.topic}].name, event.partition);
+    const auto partition = tables.topics.find_live(name);
+    if (partition && tables.topics.retains(name, event.offset, event.position) &&
+        !tables.removed_events.contains(event.position) && !is_in_dropped_pack(tables.packs, event.position)) {
+      going.push_back({.event = event, .partition = *partition});
+    }
+  }
+  return going;
+}
+
+[[nodiscard]] wire::Refused compaction_began(std::string_view topic) {
+  return wire::refusal(wire::RefusalKind::moved_on, "compaction of topic '" + std::string(topic) +
+                                                        "' was just turned on; nothing was removed, try again");
+}
+
+[[nodiscard]] std::optional<wire::Refused> check_removal(const EntryScope& scope, const wire::EventRemoval& removal,
+                                                         const std::vector<Going>& going) {
+  RemovedEvents& removed = scope.tables.removed_events;
+  if (removal.last_removal && *removal.last_removal != removed.last_entry()) {
+    return wire::refusal(wire::RefusalKind::moved_on, "another removal came first; nothing was removed, try again");
+  }
+  std::size_t rows = 0;
+  for (const Going& each : going | std::views::filter(&Going::is_stored)) {
+    if (!each.event.is_replaced && keeps_latest_events(scope.state, each.topic())) {
+      return compaction_began(scope.tables.topics[each.topic()].name);
+    }
+    ++rows;
+  }
+  const auto fits = [&] { return removed.rows().size() + rows <= kRemovedEventsMax; };
+  // An earlier change of this entry may have removed a topic.
+  if (fits() || (removed.resume_dropping(SIZE_MAX) && fits())) { return std::nullopt; }
+  return wire::refusal(wire::RefusalKind::quota, "at most " + std::to_string(kRemovedEventsMax) +
+                                                     " removed events can await their erasure; nothing was removed: "
+                                                     "run `weir purge`, and try again");
+}
+
+/// Takes the event out of every table that has something of it. Erasure does the rest.
+void remove_stored(const EntryScope& scope, const Going& going, DeltaWriter& delta) {
+  Tables& tables = scope.tables;
+  const wire::EventRemoval::Event& event = going.event;
+  tables.removed_events.add(event.position, {.topic = going.partition, .offset = event.offset});
+  tables.topics.note_hole(going.partition);
+  tables.key_timers.hand_over({event.timer_due_ms, event.position}, event.heir, event.heir_partition);
+  if (event.id_hash != 0) { tables.ids.conceal_forever(going.topic(), event.id_hash, event.position, delta); }
+  if (keeps_latest_events(scope.state, going.topic())) {
+    tables.removed_events.note_replaced_to(scope.state.last_position());
+  }
+}
+
+void note_last_holes(LastHoles& holes, const std::vector<Going>& going) {
+  std::map<TopicId, LastHole> changed;
+  const auto add = [&](const Going& each) {
+    if (!each.is_stored()) { return; }
+    const LastHole* const known = holes.find(each.partition);
+    changed.try_emplace(each.partition, known == nullptr ? LastHole{} : *known).first->second.add(each.event.offset);
+  };
+  std::ranges::for_each(going, add);
+  std::ranges::for_each(going | std::views::reverse, add);
+  for (const auto& [partition, hole] : changed) { holes.put(partition, hole); }
+}
+
+void record_for_readers(const EntryScope& scope, const std::vector<Going>& going) {
+  std::map<TopicId, Retraction> by_partition;
+  for (const Going& each : going | std::views::filter(&Going::is_stored)) {
+    Retraction& retraction = by_partition[each.partition];
+    retraction.offsets.push_back(each.event.offset.value);
+    retraction.positions.push_back(each.event.position.value);
+  }
+  for (auto& [partition, retraction] : by_partition) {
+    retraction.topic = scope.tables.topics[partition].name;
+    record_retraction(scope, std::move(retraction));
+  }
 }
 
 }  // namespace
 
-wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked) {
+wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked, DeltaWriter& delta) {
   Tables& tables = scope.tables;
-  const auto topic = tables.topics.find_live(asked.topic);
-  if (!topic) { return wire::refusal(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found"); }
-  const bool was_compacted = tables.topics[*topic].was_compacted();
-  if (was_compacted && !asked.removal.checks_keys) {
-    return wire::refusal(wire::RefusalKind::moved_on, "compaction of topic '" + asked.topic +
-                                                          "' was just turned on; nothing was removed, try again");
+  const wire::EventRemoval& removal = asked.removal;
+  wire::TopicChanged result{.what = wire::TopicWhat::unchanged, .settings = {}, .first_offset = {}, .next_offset = {}};
+  const auto named = tables.topics.find_live(asked.topic);
+  if (!removal.has_details) {
+    if (!named) { return wire::refusal(wire::RefusalKind::no_topic, "topic '" + asked.topic + "' not found"); }
+    if (keeps_latest_events(scope.state, *named) && !removal.checks_keys) { return compaction_began(asked.topic); }
+    result.first_offset = tables.topics[*named].first_offset;
+    result.next_offset = scope.state.events().next_offset(*named);
   }
-  std::vector<std::pair<Position, RemovedEvents::Row>> rows;
-  for (const wire::EventRemoval::Event& event : asked.removal.events) {
-    if (const auto row = removal_row(tables, asked.topic, event)) { rows.emplace_back(event.position, *row); }
+  const std::vector<Going> going =
+      still_there(tables, removal.has_details ? removal.events : detailed(removal, named.value()));
+  if (auto refused = check_removal(scope, removal, going)) { return *std::move(refused); }
+  for (const Going& each : going) {
+    each.is_stored() ? remove_stored(scope, each, delta) : end_delayed(tables, each.event.position);
+    ++(each.event.kind == wire::EventRemoval::Kind::original ? result.removed_count : result.copy_count);
   }
-  if (tables.removed_events.rows().size() + rows.size() > kRemovedEventsMax) {
-    return wire::refusal(wire::RefusalKind::quota, "at most " + std::to_string(kRemovedEventsMax) +
-                                                       " removed events can await their erasure; nothing was removed: "
-                                                       "run `weir purge`, and try again");
+  record_for_readers(scope, going);
+  if (!going.empty()) { tables.packs.note_removal(scope.state.applied_index(), scope.state.time_ms()); }
+  if (scope.state.level() >= wire::Level::selected_removals) {
+    note_last_holes(tables.last_holes, going);
+    tables.removed_events.note_entry(scope.state.applied_index());
   }
-  for (const auto& [position, row] : rows) {
-    tables.removed_events.add(position, row);
-    tables.topics.note_hole(row.topic);
-    end_timer_of_removed(tables.key_timers, asked.removal.timer_due_ms, position);
-  }
-  if (!rows.empty()) {
-    if (was_compacted) { tables.removed_events.note_replaced_to(scope.state.last_position()); }
-    tables.packs.note_removal(scope.state.applied_index(), scope.state.time_ms());
-  }
-  return wire::TopicChanged{.what = wire::TopicWhat::unchanged,
-                            .settings = {},
-                            .first_offset = tables.topics[*topic].first_offset,
-                            .next_offset = scope.state.events().next_offset(*topic),
-                            .removed_count = static_cast<std::uint32_t>(rows.size())};
+  return result;
 }
 
 }  // namespace weir::broker

@@ -2,11 +2,12 @@
 #pragma once
 
 #include "broker/core/state/apply/topic_lifecycle.hpp"
+#include "broker/core/state/tables/ids/state_delta.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
 
 /// Requires TopicAction::remove_events. Events that have gone since they were found are passed over.
-[[nodiscard]] wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked);
+[[nodiscard]] wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked, DeltaWriter& delta);
 
 }  // namespace weir::broker

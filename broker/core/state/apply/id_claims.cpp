@@ -7,6 +7,7 @@
 #include "broker/core/state/apply/state_machine.hpp"
 #include "broker/core/state/apply/topic_lifecycle.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
+#include "broker/core/state/tables/ids/concealed_id.hpp"
 
 namespace weir::broker {
 namespace {
@@ -39,7 +40,11 @@ wire::Outcome StateMachine::claim(const wire::IdClaim& asked, storage::IdPlace p
   if (found && found->scheduled != nullptr && asked.action == wire::ClaimAction::release) {
     return cancel(asked, *found->scheduled);
   }
-  if (found) { return claim_again(asked, hash, place, past, *found); }
+  if (found && found->replaced && asked.action == wire::ClaimAction::release && asked.owner.empty()) {
+    free_replaced(asked, hash, place);
+  } else if (found) {
+    return claim_again(asked, hash, place, past, *found);
+  }
   wire::Claimed claimed{.state = wire::ClaimState::claimed_now, .original = {}, .owner = asked.owner};
   claimed.original.time_ms = time_ms_;
   if (asked.action == wire::ClaimAction::release) {
@@ -78,6 +83,12 @@ wire::Outcome StateMachine::cancel(const wire::IdClaim& asked, const Schedule::R
                        .original = tables_.schedule.take(scheduled.first).result(wire::Storing::scheduled_before)};
 }
 
+void StateMachine::free_replaced(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place) {
+  const ReplacedRow::Key key = replaced_key(tables_.topics.find(asked.topic).value(), hash);
+  if (tables_.replaced_ids.find(key) != nullptr) { return tables_.replaced_ids.erase(key); }
+  tables_.ids.add_claim(hash, place, time_ms_, delta_);
+}
+
 /// Only the owner can change a claim. Everybody else is told of it, or of the event that has the id.
 wire::Outcome StateMachine::claim_again(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place,
                                         const Past& past, const IdMatch& found) {
@@ -98,7 +109,7 @@ wire::Outcome StateMachine::claim_again(const wire::IdClaim& asked, storage::IdH
       tables_.leased_ids.remove(hash, asked);
     } else {
       if (level() >= wire::Level::expiry) { tables_.topics.note_claim(asked.topic, place.log_index); }
-      tables_.ids.add_claim(hash, place, delta_);
+      tables_.ids.add_claim(hash, place, time_ms_, delta_);
     }
   } else if (found.lease != nullptr && asked.lease_ms == 0) {
     if (auto refused = claim_for_good(asked, hash, place, past)) { return *std::move(refused); }
@@ -127,7 +138,8 @@ std::optional<wire::Refused> StateMachine::claim_for_good(const wire::IdClaim& a
   }
   tables_.topics.note_claim(asked.topic, place.log_index);
   if (const auto topic = tables_.topics.find_forever(asked.topic)) {
-    tables_.ids.add_forever(*topic, hash, id,
+    std::optional<ConcealedId> concealed;
+    tables_.ids.add_forever(*topic, hash, ConcealedId::kept_at(level(), hash.low, id, concealed),
                             {.log_index = place.log_index,
                              .offset = {},
                              .position = {},
@@ -135,7 +147,7 @@ std::optional<wire::Refused> StateMachine::claim_for_good(const wire::IdClaim& a
                              .content = digest_of_owner(asked.owner)},
                             delta_);
   }
-  tables_.ids.add_claim(hash, place, delta_);
+  tables_.ids.add_claim(hash, place, time_ms_, delta_);
   return std::nullopt;
 }
 

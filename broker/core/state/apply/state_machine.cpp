@@ -14,6 +14,8 @@
 #include "broker/core/state/apply/key_erasure.hpp"
 #include "broker/core/state/apply/publishing/publish_pass.hpp"
 #include "broker/core/state/apply/reason_erasure.hpp"
+#include "broker/core/state/apply/replaced_ids.hpp"
+#include "broker/core/state/apply/retraction_records.hpp"
 #include "broker/core/state/apply/topic_lifecycle.hpp"
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/query/topic_condition.hpp"
@@ -97,6 +99,7 @@ std::optional<Applied> StateMachine::go_on(std::size_t looks) {
   applying_.reset();
   is_applying_ = false;
   trim();
+  drop_old_retractions(*this, tables_);
   applied.ended_delays = tables_.schedule.take_ended();
   applied.removed = std::exchange(removed_, {});
   return applied;
@@ -108,7 +111,8 @@ bool StateMachine::follow_up(std::size_t looks) {
              {.index = applied_index_, .time_ms = time_ms_, .packed_to = tables_.packs.last_position()}, looks,
              forget_forever) &&
          tables_.key_timers.drop_cancelled(looks) && tables_.key_timers.drop_erased(tables_.topics, looks) &&
-         applying_->transactions.go_on(looks) && applying_->reasons.go_on(*this, tables_.groups, looks);
+         tables_.removed_events.resume_dropping(looks) && applying_->transactions.go_on(looks) &&
+         applying_->reasons.go_on(*this, tables_.groups, looks);
 }
 
 Applied StateMachine::apply(const Past& past, const IdHashes& hashes) {
@@ -122,6 +126,7 @@ Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past)
     for (std::uint32_t i = 0; i < dedup->claims.size(); ++i) {
       applied.outcomes.push_back(claim(dedup->claims[i], {.log_index = entry.index, .ordinal = i}, past));
     }
+    record_replaced_ids(tables_, *dedup, entry.index, delta_);
   } else if (const auto* topic_entry = entry.topic()) {
     for (const auto& asked : topic_entry->changes) { applied.outcomes.push_back(change(asked)); }
   } else if (const auto* group_entry = entry.group()) {
@@ -149,7 +154,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
   }
   if (asked.action == wire::TopicAction::erase_key) { return erase_key(scope(), asked); }
-  if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked); }
+  if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked, delta_); }
   if (auto refused = check_conditions(asked, *this)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
@@ -247,6 +252,7 @@ wire::Outcome StateMachine::put_group(const wire::GroupChange& asked) {
   if (tables_.kafka.groups.find(asked.group) != nullptr) { return name_is_taken(asked.group, "a Kafka group"); }
   const auto start = start_of(asked, *this);
   if (!start) { return start.error(); }
+  if (auto refused = check_added_topics(asked, *this)) { return *std::move(refused); }
   const Group* const known = tables_.groups.find(asked.group);
   const bool drops_pattern = known != nullptr && !asked.patterns.empty() &&
                              std::ranges::any_of(known->patterns, [&asked](const std::string& pattern) {
@@ -315,6 +321,7 @@ void StateMachine::raise_level(wire::Level level) {
   tables_.groups.raise(level);
   tables_.topics.set_level(level);
   if (level_since(wire::Level::expiry) == applied_index_) { tables_.topics.allow_expiry(applied_index_); }
+  if (level_since(wire::Level::lasting_ids) == applied_index_) { tables_.topics.let_ids_last(applied_index_); }
   if (level_since(wire::Level::dated_losses) == applied_index_) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
   }
@@ -352,8 +359,10 @@ void StateMachine::retain(const wire::RetainEntry& entry) {
   }
   tables_.retained_delays.follow(entry.floors, tables_.schedule, time_ms_, tables_.topics);
   if (level() >= wire::Level::expiry) { end_topics(scope(), entry); }
-  tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_));
-  if (has_packs) { tables_.ids.forget_claims_before_ms(std::min(entry.claims_before_ms, time_ms_)); }
+  const bool do_ids_last = level() >= wire::Level::lasting_ids;
+  const std::uint64_t before_ms = has_packs ? std::min(entry.claims_before_ms, time_ms_) : 0;
+  do_ids_last ? tables_.topics.age_before(before_ms) : tables_.ids.forget_claims_before_ms(before_ms);
+  if (!do_ids_last) { tables_.ids.forget_claims_before(std::min(entry.claims_before, applied_index_)); }
   note_removal();
   follow_floors();
 }

@@ -92,6 +92,8 @@ class StateMachine : public StateView {
                             const IdMatch& found);
   /// A release of the id of a delayed event.
   wire::Outcome cancel(const wire::IdClaim& asked, const Schedule::Row& scheduled);
+  /// The same for one that was replaced.
+  void free_replaced(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place);
   /// The refusal if that is not possible.
   std::optional<wire::Refused> claim_for_good(const wire::IdClaim& asked, storage::IdHash hash, storage::IdPlace place,
                                               const Past& past);

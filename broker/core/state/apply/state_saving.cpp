@@ -15,13 +15,18 @@ constexpr std::size_t kRestBytes = 4096;
   return std::unexpected("the saved state cannot be used: " + why);
 }
 
+/// A cluster that holds level 8 can go back to a release that knows no later version.
+[[nodiscard]] std::uint16_t state_version_at(wire::Level level) {
+  return level >= wire::Level::saved_state_13 ? kVersionOfLevel9 : kVersionOfLevel8;
+}
+
 }  // namespace
 
 std::string StateMachine::save() const {
   ImageWriter image;
   save_head(image);
   save_tables(tables_, *built_, image);
-  return image.finish(kStateMagic, kStateVersion);
+  return image.finish(kStateMagic, state_version_at(level()));
 }
 
 void StateMachine::begin_saving(std::string before) {
@@ -34,11 +39,11 @@ void StateMachine::begin_saving(std::string before) {
 
 std::optional<std::string> StateMachine::go_on_saving(std::size_t looks) {
   if (!saving_->tables.go_on(tables_, looks, saving_->image)) {
-    saving_->image.update_checksum(kStateMagic, kStateVersion);
+    saving_->image.update_checksum(kStateMagic, state_version_at(level()));
     return std::nullopt;
   }
   Saving saving = *std::exchange(saving_, std::nullopt);
-  return saving.image.finish(kStateMagic, kStateVersion);
+  return saving.image.finish(kStateMagic, state_version_at(level()));
 }
 
 void StateMachine::save_head(ImageWriter& image) const {
@@ -69,6 +74,7 @@ std::expected<void, std::string> StateMachine::restore(std::string_view state) {
   }
   tables_.topics.date_earlier_losses(level_since(wire::Level::dated_losses).value_or(applied_index_), {});
   if (const auto since = level_since(wire::Level::expiry)) { tables_.topics.allow_expiry(*since); }
+  if (const auto since = level_since(wire::Level::lasting_ids)) { tables_.topics.let_ids_last(*since); }
   tables_.topics.set_level(level());
   tables_.groups.raise(level());
   if (has_packs) {
@@ -87,7 +93,7 @@ std::expected<void, std::string> StateMachine::add_delta(std::string_view delta)
     const raft::Index index = ids.front().place.log_index;
     if (index < first_needed() || index > applied_index_) { return; }
     if (!tables_.ids.index().is_in_runs(index)) { tables_.ids.restore_ids(ids); }
-    if (kind == DeltaWriter::Kind::claim) { tables_.ids.note_claims(index); }
+    if (kind == DeltaWriter::Kind::claim) { tables_.ids.note_claims(index, 0, time_ms_); }
   };
   const auto take_forever_id = [this](TopicId topic, const EventId& id, const ForeverRow& row) {
     restore_forever_id(topic, id, row);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/retraction_records.hpp"
 
 namespace weir::broker {
 namespace {
@@ -92,6 +93,7 @@ void drop_keys(const EndingTopic& topic) {
 }
 constexpr Lifecycle kDeletedKeysLifecycle = goes_with_topic(drop_keys<&Tables::deleted_keys>);
 constexpr Lifecycle kErasedKeysLifecycle = goes_with_topic(drop_keys<&Tables::erased_keys>);
+constexpr Lifecycle kReplacedIdsLifecycle = goes_with_topic(drop_keys<&Tables::replaced_ids>);
 
 void drop_header_sizes(const EndingTopic& topic) {
   for (const TopicId each : partitions_of(topic)) { topic.tables.header_sizes.drop_before(each, Offset{kNumberLimit}); }
@@ -105,6 +107,20 @@ void drop_removed_events(const EndingTopic& topic) {
   }
 }
 constexpr Lifecycle kRemovedEventsLifecycle = goes_with_topic(drop_removed_events);
+
+void drop_last_holes(const EndingTopic& topic) {
+  if (topic.tables.last_holes.rows().empty()) { return; }
+  for (const TopicId each : partitions_of(topic)) { topic.tables.last_holes.erase(each); }
+}
+constexpr Lifecycle kLastHolesLifecycle = goes_with_topic(drop_last_holes);
+
+void record_end_of_topic(const EndingTopic& topic) {
+  const bool has_expired = topic.tables.topics[topic.id].expired;
+  record_retraction(
+      topic.scope,
+      {.kind = has_expired ? Retraction::Kind::expired_topic : Retraction::Kind::deleted_topic, .topic = topic.name});
+}
+constexpr Lifecycle kRetractionsLifecycle = goes_with_topic(record_end_of_topic);
 
 // --- groups
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "wire/entry_checksum.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 namespace {
@@ -15,7 +16,7 @@ using Content = decltype(DecodedEntry::content);
 constexpr std::size_t kEntryOverheadBytes = 512;
 
 [[nodiscard]] std::size_t weight_of(const DecodedEntry& entry) {
-  return entry.data_bytes + kEntryOverheadBytes;
+  return entry.memory_bytes() + kEntryOverheadBytes;
 }
 
 template <class Decoded>
@@ -31,7 +32,7 @@ template <class Decoded>
       return Content{};
     case raft::Command::publish:
     case raft::Command::batch:
-      return to_content(wire::PublishView::verify(entry.data));
+      return to_content(wire::PublishView::verify_framed(entry.data));
     case raft::Command::dedup:
       return to_content(wire::decode_dedup(entry.data));
     case raft::Command::topic:
@@ -79,6 +80,11 @@ std::uint64_t DecodedEntry::time_ms() const {
   return 0;
 }
 
+std::size_t DecodedEntry::memory_bytes() const {
+  const auto* events = publish();
+  return data_bytes + (events == nullptr ? 0 : events->columns().body.frames.blob.size());
+}
+
 std::size_t cost_of(const DecodedEntry& entry) {
   std::size_t topics = 0;
   if (const auto* events = entry.publish()) { topics = events->topics().size(); }
@@ -94,11 +100,13 @@ std::expected<DecodedEntryPtr, std::string> decode(const raft::Entry& entry) {
 std::expected<DecodedEntryPtr, std::string> decode_verified(const raft::Entry& entry) {
   auto content = decode_content(entry);
   if (!content) { return not_decoded(entry, content.error()); }
+  const auto* events = std::get_if<wire::PublishView>(&*content);
+  const std::size_t bytes = events == nullptr ? entry.data.size() : events->plain_bytes();
   return std::make_shared<const DecodedEntry>(DecodedEntry{.index = entry.index,
                                                            .term = entry.term,
                                                            .command = entry.command,
                                                            .checksum = entry.checksum,
-                                                           .data_bytes = entry.data.size(),
+                                                           .data_bytes = bytes,
                                                            .content = std::move(*content)});
 }
 

@@ -33,7 +33,7 @@ struct DecodedEntry {
   raft::Term term;
   raft::Command command = raft::Command::noop;
   std::uint64_t checksum = 0;
-  std::size_t data_bytes = 0;
+  std::size_t data_bytes = 0;  ///< with bodies in place of their frames
   std::variant<std::monostate, wire::PublishView, wire::DedupEntry, wire::ConfigEntry, wire::RetainEntry,
                wire::DigestEntry, wire::TopicEntry, wire::GroupEntry, wire::LevelEntry, wire::TokenEntry,
                wire::PackEntry, wire::KafkaEntry>
@@ -52,6 +52,12 @@ struct DecodedEntry {
   [[nodiscard]] const wire::KafkaEntry* kafka() const { return std::get_if<wire::KafkaEntry>(&content); }
   /// The time in the entry; 0 if it has none.
   [[nodiscard]] std::uint64_t time_ms() const;
+  /// The size of its data in the log.
+  [[nodiscard]] std::size_t stored_bytes() const {
+    return publish() == nullptr ? data_bytes : publish()->bytes().size();
+  }
+  /// What its data takes once all of its frames are decompressed.
+  [[nodiscard]] std::size_t memory_bytes() const;
 };
 using DecodedEntryPtr = std::shared_ptr<const DecodedEntry>;
 

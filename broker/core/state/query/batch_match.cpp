@@ -7,11 +7,7 @@ namespace {
 
 [[nodiscard]] wire::Hash128 digest_of_batch(const wire::PublishView& events, const wire::RequestView& request) {
   BatchDigest digest(request.commits);
-  wire::EventView event;
-  for (std::uint32_t i = 0; i < request.event_count; ++i) {
-    events.read_event(request.first_event + i, event);
-    digest.add(event);
-  }
+  for (std::uint32_t i = 0; i < request.event_count; ++i) { digest.add(events, request.first_event + i); }
   return digest.value();
 }
 
@@ -23,7 +19,8 @@ namespace {
     const wire::EventView event = events.event(request.first_event + i);
     const wire::EventView stored = stored_events.event(stored_request.first_event + i);
     if (stored.topic != event.topic || stored.id != event.id || stored.source != event.source ||
-        !is_same_content(stored, event, level)) {
+        !is_same_content(EventRef{&stored_events, stored_request.first_event + i}, {&events, request.first_event + i},
+                         level)) {
       return false;
     }
   }

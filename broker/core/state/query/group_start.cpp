@@ -39,6 +39,7 @@ namespace {
 std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::GroupChange& asked,
                                                                     const StateView& state) {
   const Group* known = state.groups().find(asked.group);
+  if (known != nullptr && asked.start_if_new) { return std::nullopt; }
   const Position last = state.last_position();
   switch (asked.start) {
     case wire::GroupStart::keep:
@@ -66,6 +67,31 @@ std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::
         wire::refusal(wire::RefusalKind::malformed, "the cursor names removals that this log lacks"));
   }
   return Groups::Start{.committed = asked.to, .known_losses = told};
+}
+
+std::optional<wire::Refused> check_added_topics(const wire::GroupChange& asked, const StateView& state) {
+  const Group* const known = state.groups().find(asked.group);
+  if (known == nullptr || asked.planned_for == 0) { return std::nullopt; }
+  wire::Refused outdated =
+      wire::refusal(wire::RefusalKind::moved_on, "group '" + asked.group + "' has moved on meanwhile; try again");
+  if (!known->fits_plan(asked)) { return outdated; }
+  const Position after = std::max(asked.clear_to, state.removed_to());
+  if (known->frontier <= after) { return std::nullopt; }
+  // Only the rows that are neither packed nor removed are the same on all members.
+  if (after < state.packs().last_position()) { return outdated; }
+  const Selector before = group_selector(asked.group, known->patterns, {});
+  const Selector now =
+      group_selector(asked.group, asked.patterns, asked.dead_letters.value_or(known->dead_letters).topic);
+  const EventIndex& events = state.events();
+  for (std::size_t row = events.row_at(after.next()); events.first_position(row) <= known->frontier; ++row) {
+    for (std::size_t number = 0; number < events.part_count(row); ++number) {
+      const TopicPart part = events.part_of(row, number);
+      const Topic topic = state.topics()[part.topic];
+      const bool is_retained = !topic.removed && part.first_offset + part.count > topic.first_offset;
+      if (is_retained && now.matches(topic.name) && !before.matches(topic.name)) { return outdated; }
+    }
+  }
+  return std::nullopt;
 }
 
 void settle_start(wire::GroupChange& asked, const StateView& state) {

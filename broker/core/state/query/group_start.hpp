@@ -16,6 +16,10 @@ namespace weir::broker {
 [[nodiscard]] std::expected<std::optional<Groups::Start>, wire::Refused> start_of(const wire::GroupChange& asked,
                                                                                   const StateView& state);
 
+/// For a put that was planned (GroupChange::planned_for): refuses it if the group has changed its topics since, or has
+/// passed a later event of the topics that the put adds.
+[[nodiscard]] std::optional<wire::Refused> check_added_topics(const wire::GroupChange& asked, const StateView& state);
+
 /// To be called before a change is proposed. For a start at a time, this puts the
 /// position into the change. If the shelf reaches that time, the caller must have done so.
 void settle_start(wire::GroupChange& asked, const StateView& state);

@@ -3,17 +3,10 @@
 #include <utility>
 
 #include "raft/check.hpp"
+#include "storage/packs/id_digest.hpp"
 #include "values/partition_name.hpp"
-#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
-
-wire::EventView EventRef::content() const {
-  const wire::PublishColumns& columns = events->columns();
-  return {.key = columns.key.at(ordinal),
-          .content_type = columns.content_type.at(ordinal),
-          .body = columns.body.at(ordinal)};
-}
 
 std::optional<IdCandidate> IdCandidate::at(const DecodedEntry& entry, std::uint32_t ordinal, std::string_view topic,
                                            const EventId& id) {
@@ -33,12 +26,19 @@ std::optional<IdCandidate> IdCandidate::at(const DecodedEntry& entry, std::uint3
     return candidate;
   }
   const auto* dedup = entry.dedup();
-  WEIR_CHECK(dedup != nullptr && ordinal < dedup->claims.size());
+  WEIR_CHECK(dedup != nullptr && ordinal < dedup->claims.size() + dedup->replaced.size());
+  candidate.original.time_ms = dedup->time_ms;
+  if (dedup->claims.empty()) {
+    const wire::ReplacedId& replaced = dedup->replaced[ordinal];
+    if (replaced.name != storage::packs::id_digest(topic, id.source, id.id)) { return std::nullopt; }
+    candidate.kind = storage::packs::IdKind::replaced;
+    candidate.replaced = ReplacedEvent{.content = replaced.content, .due_ms = replaced.due_ms};
+    return candidate;
+  }
   const wire::IdClaim& claim = dedup->claims[ordinal];
   if (claim.id != id.id || claim.source != id.source || claim.topic != topic) { return std::nullopt; }
   const bool is_release = claim.action == wire::ClaimAction::release;
   candidate.kind = is_release ? storage::packs::IdKind::release : storage::packs::IdKind::claim;
-  candidate.original.time_ms = dedup->time_ms;
   candidate.text = claim.owner;
   return candidate;
 }
@@ -46,16 +46,16 @@ std::optional<IdCandidate> IdCandidate::at(const DecodedEntry& entry, std::uint3
 void IdCandidate::detach(EventRef retry, wire::Level level) {
   const EventRef own = std::exchange(twin, retry);
   if (own.events == nullptr || retry.events == nullptr) { return; }
-  const wire::EventView stored = own.content();
-  const wire::EventView event = retry.content();
-  if (has_same_bytes(stored, event)) { return; }
-  digests = ContentDigests::of(stored);
-  if (!is_same_content(*digests, event, level)) { text = difference(stored, event); }
+  if (are_twins(own, retry)) { return; }
+  digests = ContentDigests::of(own, level);
+  // A request may name an id in each of thousands of frames, and a more exact refusal is not worth their memory.
+  if (own.events->carried_digest(own.ordinal)) { return; }
+  if (!is_same_content(*digests, retry, level)) { text = difference(own.content(), retry.content()); }
 }
 
-bool IdCandidate::has_content_of(const wire::EventView& event, wire::Level level) const {
+bool IdCandidate::has_content_of(EventRef event, wire::Level level) const {
   WEIR_CHECK(kind == storage::packs::IdKind::event && twin.events != nullptr);
-  return digests ? is_same_content(*digests, event, level) : is_same_content(twin.content(), event, level);
+  return digests ? is_same_content(*digests, event, level) : is_same_content(twin, event, level);
 }
 
 std::string IdCandidate::difference_from(const wire::EventView& event) const {

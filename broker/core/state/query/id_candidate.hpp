@@ -10,20 +10,12 @@
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/query/same_content.hpp"
 #include "broker/core/state/tables/ids/forever_ids.hpp"
+#include "broker/core/state/tables/ids/replaced_ids.hpp"
 #include "storage/ids/id_run.hpp"
 #include "storage/packs/rows.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
-
-/// An event of the entry that is being applied, or of a batch that it stages.
-struct EventRef {
-  const wire::PublishView* events = nullptr;  ///< null = none
-  std::uint32_t ordinal = 0;
-
-  /// Only its key, content type and body.
-  [[nodiscard]] wire::EventView content() const;
-};
 
 struct IdCandidate {
   /// Empty if that place has another id with the same hash, or nothing. The result refers to `entry`.
@@ -34,7 +26,7 @@ struct IdCandidate {
   void detach(EventRef retry, wire::Level level);
 
   // --- Both require an event that has not forgotten its content.
-  [[nodiscard]] bool has_content_of(const wire::EventView& event, wire::Level level) const;
+  [[nodiscard]] bool has_content_of(EventRef event, wire::Level level) const;
   /// For a refusal, like difference().
   [[nodiscard]] std::string difference_from(const wire::EventView& event) const;
 
@@ -46,6 +38,7 @@ struct IdCandidate {
   /// Has the same bytes, unless there are digests. Nearly every retry does, and so needs none.
   EventRef twin = {};
   std::optional<ContentDigests> digests = {};
+  std::optional<ReplacedEvent> replaced = {};  ///< with IdKind::replaced
 };
 
 }  // namespace weir::broker

@@ -1,11 +1,13 @@
 #include "broker/core/state/query/id_search.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <span>
 
 #include "broker/core/state/query/sibling_ids.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
+#include "storage/packs/id_digest.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -16,6 +18,14 @@ constexpr raft::Index kNoEntry{kNumberLimit};
 
 [[nodiscard]] EventId id_of(const wire::IdClaim& claim) {
   return {.source = claim.source, .id = claim.id};
+}
+
+/// Requires a claim, or the id of a replaced event.
+[[nodiscard]] IdMatch match_without_event(const PackedId& packed) {
+  if (packed.kind != storage::packs::IdKind::replaced) { return {.packed = &packed}; }
+  ReplacedEvent event{.content = packed.row.content};
+  std::from_chars(packed.detail.data(), packed.detail.data() + packed.detail.size(), event.due_ms);
+  return {.replaced = event};
 }
 
 }  // namespace
@@ -57,7 +67,7 @@ std::vector<bool> IdHashes::may_be_in_log(const DedupIndex& index) const {
 }
 
 bool IdMatch::is_event() const {
-  if (lease != nullptr || scheduled != nullptr) { return false; }
+  if (lease != nullptr || scheduled != nullptr || replaced) { return false; }
   if (packed != nullptr) { return packed->kind == storage::packs::IdKind::event; }
   return row ? row->position != Position{} : logged->kind == storage::packs::IdKind::event;
 }
@@ -142,15 +152,19 @@ std::optional<IdMatch> IdSearch::match_in_memory(storage::IdHash hash, std::stri
                                                  const EventId& id) const {
   if (const auto row = forever_row(hash, topic, id)) { return IdMatch{.row = row}; }
   if (const IdLease* lease = state_.lease_on(hash, topic, id)) { return IdMatch{.lease = lease}; }
-  const auto known = state_.schedule().has_ids() ? state_.topics().find(topic) : std::nullopt;
-  if (const Schedule::Row* row = known ? state_.schedule().find(*known, id) : nullptr) {
-    return IdMatch{.scheduled = row};
-  }
-  return std::nullopt;
+  const ReplacedIds& replaced = state_.tables().replaced_ids;
+  const auto known =
+      state_.schedule().has_ids() || !replaced.rows().empty() ? state_.topics().find(topic) : std::nullopt;
+  if (!known) { return std::nullopt; }
+  if (const Schedule::Row* row = state_.schedule().find(*known, id)) { return IdMatch{.scheduled = row}; }
+  const ReplacedRow* const row = replaced.find(replaced_key(*known, hash));
+  if (row == nullptr || row->name != storage::packs::id_digest(topic, id.source, id.id)) { return std::nullopt; }
+  return IdMatch{.replaced = row->event};
 }
 
 bool IdSearch::has_ids_in_memory() const {
-  return state_.ids().forever().size() > 0 || !state_.leased_ids().empty() || state_.schedule().has_ids();
+  return state_.ids().forever().size() > 0 || !state_.leased_ids().empty() || state_.schedule().has_ids() ||
+         !state_.tables().replaced_ids.rows().empty();
 }
 
 std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view topic, const EventId& id,
@@ -166,7 +180,7 @@ std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view to
   for (const PackedId& packed : packed_of(history)) {
     if (first == kNoEntry || !is_kept(packed)) { continue; }
     if (packed.kind == storage::packs::IdKind::event) { return IdMatch{.row = packed.row, .packed = &packed}; }
-    claim = packed.kind == storage::packs::IdKind::release ? std::nullopt : std::optional(IdMatch{.packed = &packed});
+    claim = packed.kind == storage::packs::IdKind::release ? std::nullopt : std::optional(match_without_event(packed));
   }
   for (const std::span<const IdCandidate> candidates : {logged_of(history), std::span(in_entry)}) {
     for (const IdCandidate& found : candidates) {
@@ -176,7 +190,8 @@ std::optional<IdMatch> IdSearch::match(storage::IdHash hash, std::string_view to
         if (state_.level() < wire::Level::packs || is_kept(found, topic)) { claim.reset(); }
       } else if ((!claim || last_counts) && is_kept(found, topic)) {
         if (found.kind == storage::packs::IdKind::event) { return IdMatch{.logged = found}; }
-        claim = IdMatch{.logged = found};  // unless something later replaces or releases it
+        // Something later may still take its place, or release it.
+        claim = found.replaced ? IdMatch{.replaced = found.replaced} : IdMatch{.logged = found};
       }
     }
   }
@@ -189,6 +204,7 @@ wire::Claimed IdSearch::describe(const IdMatch& match) {
     return {.state = wire::ClaimState::scheduled,
             .original = match.scheduled->second.result(wire::Storing::scheduled_before)};
   }
+  if (match.replaced) { return {.state = wire::ClaimState::replaced, .original = match.replaced->result()}; }
   return describe_claim(match);
 }
 
@@ -228,7 +244,7 @@ raft::Index IdSearch::first_remembered(std::string_view topic) const {
 bool IdSearch::is_kept(const IdCandidate& candidate, std::string_view topic) const {
   const raft::Index index = candidate.place.log_index;
   const wire::EventResult& stored = candidate.original;
-  if (candidate.kind != storage::packs::IdKind::event) { return is_claim_kept(topic, index, stored.time_ms); }
+  if (candidate.kind != storage::packs::IdKind::event) { return is_kept(candidate.kind, topic, index, stored.time_ms); }
   const Topics& topics = state_.topics();
   const auto partition = stored.partition == 0
                              ? topics.find_as_of(index, topic)
@@ -236,38 +252,32 @@ bool IdSearch::is_kept(const IdCandidate& candidate, std::string_view topic) con
   if (!partition) { return false; }
   // The entry that is being applied has no row yet, and no floor can be above its events.
   if (index == state_.applied_index()) { return true; }
-  const Offset first = topics[*partition].rule().first_id_offset();
-  return stored.offset >= first && is_in_window(stored.time_ms, *partition);
+  return topics[*partition].rule().knows_id(stored.offset, stored.time_ms, now_ms(), leaps());
 }
 
 bool IdSearch::is_kept(const PackedId& packed) const {
-  const Topics& topics = state_.topics();
-  const auto is_retained = [&](std::string_view name, Offset offset) {
-    const auto topic = topics.find_as_of(packed.row.log_index, name);
-    return topic && topics[*topic].rule().knows_event(offset, packed.row.time_ms, now_ms(), leaps());
-  };
-  if (packed.row.log_index < state_.first_index()) { return false; }
-  if (packed.kind == storage::packs::IdKind::event) {
-    return is_retained(packed.name.topic, packed.row.offset) &&
-           is_in_window(packed.row.time_ms, *topics.find(packed.name.topic));
+  const ForeverRow& row = packed.row;
+  if (row.log_index < state_.first_index()) { return false; }
+  if (packed.kind != storage::packs::IdKind::event) {
+    return is_kept(packed.kind, packed.name.topic, row.log_index, row.time_ms);
   }
-  return is_claim_kept(packed.name.topic, packed.row.log_index, packed.row.time_ms);
+  const auto topic = state_.topics().find_as_of(row.log_index, packed.name.topic);
+  return topic && state_.topics()[*topic].rule().knows_id(row.offset, row.time_ms, now_ms(), leaps());
 }
 
-bool IdSearch::is_claim_kept(std::string_view topic, raft::Index index, std::uint64_t time_ms) const {
-  const bool is_being_applied = index == state_.applied_index();
-  if (index < state_.ids().claims_before() || (!is_being_applied && time_ms < state_.ids().claims_before_ms())) {
+/// A window includes its last moment: an id of time t is known until t + window.
+bool IdSearch::is_kept(storage::packs::IdKind kind, std::string_view topic, raft::Index index,
+                       std::uint64_t time_ms) const {
+  const Topics& topics = state_.topics();
+  if (index < state_.ids().claims_before() || (index >= topics.rows_from() && !topics.find_as_of(index, topic))) {
     return false;
   }
-  if (index >= state_.topics().rows_from() && !state_.topics().find_as_of(index, topic)) { return false; }
-  const auto known = state_.topics().find(topic);
-  return !known ||
-         (index >= state_.topics()[*known].claims_before && (is_being_applied || is_in_window(time_ms, *known)));
-}
-
-/// The window includes its last moment: an id of time t is known until t + window.
-bool IdSearch::is_in_window(std::uint64_t time_ms, TopicId topic) const {
-  return time_ms >= state_.topics()[topic].rule().ids_from(now_ms(), leaps());
+  const auto known = topics.find(topic);
+  const TopicRule rule = known ? topics[*known].rule() : TopicRule{};
+  if (kind == storage::packs::IdKind::replaced) { return rule.knows_replaced(index, time_ms, now_ms(), leaps()); }
+  const std::uint64_t from_ms =
+      std::max(state_.ids().claims_before_ms(), rule.claims_from(now_ms(), leaps(), topics.aged_before_ms()));
+  return index >= rule.claims_before && (index == state_.applied_index() || time_ms >= from_ms);
 }
 
 }  // namespace weir::broker

@@ -57,7 +57,8 @@ struct IdMatch {
   const IdLease* lease = nullptr;            ///< valid until the state changes
   const PackedId* packed = nullptr;          ///< points into what was fetched; a packed event has `row` too
   const Schedule::Row* scheduled = nullptr;  ///< valid until the state changes
-  /// False = the id was claimed, a claim was released, or the event is delayed.
+  std::optional<ReplacedEvent> replaced = std::nullopt;
+  /// False = the id was claimed, a claim was released, or the event is delayed or was replaced.
   [[nodiscard]] bool is_event() const;
 };
 
@@ -88,7 +89,8 @@ class IdSearch {
   // --- for apply
   [[nodiscard]] std::optional<IdMatch> match(storage::IdHash hash, std::string_view topic, const EventId& id,
                                              const Past& past) const;
-  /// The part of match() that needs no entry: an id that outlives its event, has a lease, or is scheduled.
+  /// The part of match() that needs no entry: an id that outlives its event, has a lease, is scheduled, or
+  /// was just replaced.
   [[nodiscard]] std::optional<IdMatch> match_in_memory(storage::IdHash hash, std::string_view topic,
                                                        const EventId& id) const;
   /// Whether match_in_memory() can find any id at all.
@@ -112,7 +114,7 @@ class IdSearch {
 
   // --- for IdPrefetch: whether neither retention nor the topic's window for ids has passed it
   [[nodiscard]] bool is_kept(const IdCandidate& candidate, std::string_view topic) const;
-  /// Requires the id of an event, a claim or a release.
+  /// Requires that it is not the key of a batch.
   [[nodiscard]] bool is_kept(const PackedId& packed) const;
   /// Empty if its key no longer holds.
   [[nodiscard]] std::optional<StoredBatch> kept_batch(const PackedId& packed) const;
@@ -137,8 +139,9 @@ class IdSearch {
   /// on.
   [[nodiscard]] raft::Index first_remembered(std::string_view topic) const;
   [[nodiscard]] bool is_kept(const BatchResults& batch, raft::Index index, std::uint64_t time_ms) const;
-  [[nodiscard]] bool is_claim_kept(std::string_view topic, raft::Index index, std::uint64_t time_ms) const;
-  [[nodiscard]] bool is_in_window(std::uint64_t time_ms, TopicId topic) const;
+  /// For a claim, a release, or the id of a replaced event.
+  [[nodiscard]] bool is_kept(storage::packs::IdKind kind, std::string_view topic, raft::Index index,
+                             std::uint64_t time_ms) const;
 
   const StateView& state_;
   std::uint64_t as_of_ms_;

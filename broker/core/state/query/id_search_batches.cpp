@@ -68,7 +68,9 @@ bool IdSearch::is_kept(const BatchResults& batch, raft::Index index, std::uint64
     return topic ? topics[*topic].rule() : TopicRule{.created_at = raft::Index{kNumberLimit}};
   };
   const std::vector<TimeLeap> all_leaps = leaps();
-  return batch.is_kept(index, time_ms, {.rule_of = rule_of, .now_ms = now_ms(), .leaps = all_leaps});
+  return batch.is_kept(
+      index, time_ms,
+      {.rule_of = rule_of, .now_ms = now_ms(), .leaps = all_leaps, .lasting_from = state_.topics().lasting_from()});
 }
 
 }  // namespace weir::broker

@@ -37,7 +37,7 @@ void pass_events_below_floors(const wire::PublishView& events, const EntryRow& r
     if (passed == nullptr || passed->next == passed->wanted.first_offset) { continue; }
     passed->next = passed->next.next();
     passed->last = position;
-    passed->bytes += columns.body.at(ordinal).size();
+    passed->bytes += columns.body.size(ordinal);
   }
 }
 

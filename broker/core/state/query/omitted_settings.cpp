@@ -10,6 +10,7 @@
 #include "broker/core/ports/retention_limits.hpp"
 #include "broker/core/state/query/state_view.hpp"
 #include "broker/core/state/tables/kafka/kafka_configs.hpp"
+#include "broker/core/state/tables/topics/topic_rules.hpp"
 
 namespace weir::broker {
 namespace {
@@ -27,15 +28,16 @@ struct Lifetimes {
   [[nodiscard]] bool are_shorter_than(const Lifetimes& other) const {
     const bool loses_events =
         age_ms < other.age_ms || bytes < other.bytes || count < other.count || (is_compacted && !other.is_compacted);
-    const bool loses_ids = !(ids_follow_events && other.ids_follow_events) && ids_min_ms < other.ids_max_ms;
-    return loses_events || loses_ids;
+    return loses_events || loses_ids_of(other);
+  }
+  [[nodiscard]] bool loses_ids_of(const Lifetimes& other) const {
+    return !(ids_follow_events && other.ids_follow_events) && ids_min_ms < other.ids_max_ms;
   }
 };
 
-[[nodiscard]] Lifetimes lifetimes_of(const wire::TopicSettings& effective, const wire::OmittedSettings& omitted) {
+[[nodiscard]] Lifetimes lifetimes_of(const wire::TopicSettings& effective, const RetentionLimits& broker) {
   using Kind = wire::Setting::Kind;
-  const RetentionLimits limits = limits_of(
-      {.age_ms = omitted.broker_age_ms, .bytes = omitted.broker_bytes, .count = omitted.broker_count}, effective);
+  const RetentionLimits limits = limits_of(broker, effective);
   const auto bound = [](std::uint64_t limit) { return limit == 0 ? kNumberLimit : limit; };
   const wire::Setting window = effective.dedup_ms;
   Lifetimes lifetimes{.age_ms = bound(limits.age_ms),
@@ -44,8 +46,8 @@ struct Lifetimes {
                       .is_compacted = effective.compact == true,
                       .ids_follow_events = window.kind == Kind::unset || window.kind == Kind::retained};
   if (lifetimes.ids_follow_events) {
-    lifetimes.ids_max_ms = lifetimes.age_ms;
-    lifetimes.ids_min_ms = limits.bytes == 0 && limits.count == 0 ? lifetimes.age_ms : 0;
+    lifetimes.ids_max_ms = std::max(lifetimes.age_ms, kRetainedWindowMsMin);
+    lifetimes.ids_min_ms = limits.bytes == 0 && limits.count == 0 ? lifetimes.ids_max_ms : kRetainedWindowMsMin;
   } else {
     lifetimes.ids_min_ms = lifetimes.ids_max_ms = window.kind == Kind::forever ? UINT64_MAX : window.value;
   }
@@ -62,6 +64,8 @@ struct Affected {
 /// The names of the omitted settings that matter to this topic; empty if it loses nothing by them.
 [[nodiscard]] std::string harmful_omissions(const wire::TopicChange& asked, const Affected& topic) {
   const wire::SettingSlots before = topic.layers[topic.replaced].all();
+  const RetentionLimits broker{
+      .age_ms = asked.omitted.broker_age_ms, .bytes = asked.omitted.broker_bytes, .count = asked.omitted.broker_count};
   const auto keeping = [&](unsigned slots) {
     SettingLayers layers = topic.layers;
     wire::SettingSlots all = asked.applied_to(layers[topic.replaced]).all();
@@ -69,7 +73,7 @@ struct Affected {
       if ((slots & (1U << slot)) != 0) { all[slot] = before[slot]; }
     }
     layers[topic.replaced] = wire::TopicSettings::of(all);
-    return lifetimes_of(effective_settings(std::move(layers), topic.configs), asked.omitted);
+    return lifetimes_of(effective_settings(std::move(layers), topic.configs), broker);
   };
   const Lifetimes after = keeping(0);
   if (!after.are_shorter_than(keeping(asked.omitted.slots))) { return {}; }
@@ -80,19 +84,6 @@ struct Affected {
     }
   }
   return names;
-}
-
-/// Stands for the topics of a pattern, as apply cannot visit them: those with each of these own settings.
-[[nodiscard]] std::vector<wire::TopicSettings> own_settings_under(const Defaults::Row& pattern,
-                                                                  const wire::TopicChange& asked) {
-  std::vector<wire::TopicSettings> own(2);
-  own.back().compact = false;
-  // Without a window, ids last as the topic's own compaction or retention has it.
-  if (pattern.settings.dedup_ms != wire::Setting{} && asked.settings.dedup_ms == wire::Setting{}) {
-    own.emplace_back().compact = true;
-    own.emplace_back().count = wire::Setting::of(1);
-  }
-  return own;
 }
 
 /// Checks the topics that match only this pattern and wider ones, and then those that each other pattern shares with
@@ -115,8 +106,9 @@ struct Affected {
       if (row == &pattern) { topic.replaced = topic.layers.size(); }
       topic.layers.push_back(row->settings);
     }
-    for (const wire::TopicSettings& own : own_settings_under(pattern, asked)) {
-      topic.layers.front() = own;
+    // A topic that opts out of the pattern's compaction inherits its retention.
+    for (const std::optional<bool> compact : {std::optional<bool>(), std::optional(false)}) {
+      topic.layers.front().compact = compact;
       if (std::string names = harmful_omissions(asked, topic); !names.empty()) { return names; }
     }
   }
@@ -128,7 +120,12 @@ struct Affected {
 std::optional<wire::Refused> check_omissions(const wire::TopicChange& asked, const Defaults& defaults,
                                              const std::optional<TopicInfo>& topic) {
   std::string names;
-  if (const Defaults::Row* const pattern = defaults.find(asked.topic)) {
+  const Defaults::Row* const pattern = defaults.find(asked.topic);
+  if (pattern != nullptr && topic) {
+    const auto matches = [&topic](const Defaults::Row& row) { return row.pattern.matches(topic->name); };
+    const auto closer = static_cast<std::size_t>(std::count_if(defaults.rows().data(), pattern, matches));
+    names = harmful_omissions(asked, {.layers = defaults.layers(topic->name, topic->settings), .replaced = 1 + closer});
+  } else if (pattern != nullptr) {
     names = harmful_omissions(asked, defaults, *pattern);
   } else if (topic) {
     names = harmful_omissions(asked, {.layers = defaults.layers(asked.topic, topic->settings),
@@ -136,7 +133,7 @@ std::optional<wire::Refused> check_omissions(const wire::TopicChange& asked, con
   }
   if (names.empty()) { return std::nullopt; }
   return wire::refusal(wire::RefusalKind::conflict,
-                       "without " + names + ", '" + asked.topic +
+                       "without " + names + ", '" + (pattern != nullptr && topic ? topic->name : asked.topic) +
                            "' would keep events or ids for less long; nothing was changed: repeat the setting, reset "
                            "it with null, or use PATCH");
 }
@@ -149,6 +146,11 @@ std::optional<wire::Refused> check_omissions(const wire::TopicChange& asked, con
     topic->kafka_configs = state.kafka().notes.configs(asked.topic);
   }
   return check_omissions(asked, state.topics().defaults(), topic);
+}
+
+bool keeps_ids_for_less(const wire::TopicSettings& before, const wire::TopicSettings& after,
+                        const RetentionLimits& broker) {
+  return lifetimes_of(after, broker).loses_ids_of(lifetimes_of(before, broker));
 }
 
 }  // namespace weir::broker

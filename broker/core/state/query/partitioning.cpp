@@ -113,8 +113,8 @@ std::expected<wire::PublishView, wire::Refused> in_partitions(const wire::Publis
     if (name.empty()) { name = values::partition_name(values::whole_topic(request.topics()[number]), partition); }
     placed[ordinal] = name;
   }
-  auto result = wire::PublishView::verify(wire::with_topics(request, placed));
-  if (result && result->bytes().size() <= wire::kEntryBytesMax) { return *std::move(result); }
+  auto result = wire::PublishView::verify_framed(wire::with_topics(request, placed));
+  if (result && result->plain_bytes() <= wire::kEntryBytesMax) { return *std::move(result); }
   return std::unexpected(wire::refusal(wire::RefusalKind::too_large,
                                        "the request is too large with the names of its partitions; send fewer events"));
 }

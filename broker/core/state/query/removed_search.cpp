@@ -40,6 +40,16 @@ struct MatchingRemovals {
 
 }  // namespace
 
+bool keeps_latest_events(const StateView& state, TopicId topic) {
+  const Topic row = state.topics()[topic];
+  return state.level() >= wire::Level::selected_removals ? row.settings.compact == true : row.was_compacted();
+}
+
+std::optional<Offset> last_removal(const StateView& state) {
+  if (state.level() < wire::Level::selected_removals) { return std::nullopt; }
+  return Offset{state.tables().removed_events.last_entry().value};
+}
+
 bool may_have_removed(const StateView& state, const Selector& selector, Position after) {
   const RemovedEvents::Rows& rows = state.tables().removed_events.rows();
   if (rows.empty() || rows.rbegin()->first <= after) { return false; }

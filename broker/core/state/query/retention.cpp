@@ -10,7 +10,7 @@ namespace {
 
 /// For how many topics one look asks the packs. Other topics wait for the answers.
 constexpr std::size_t kPackedTopicsMax = 256;
-/// Packed claims end in so many steps during the time that they are kept, and at most once a second.
+/// Claims end in so many steps during the time that they are kept, and at most once a second.
 constexpr std::uint64_t kClaimSteps = 1000;
 constexpr std::uint64_t kClaimStepMsMin = 1000;
 /// One look has the entries of so many events read, for the floors within them. That takes about a millisecond.
@@ -162,7 +162,7 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   const Position old = too_old(limits_.age_ms);
   queue_old(now_ms, topics_max);
   wire::RetainEntry due{
-      .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = packed_claims_due()};
+      .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = claims_due_ms()};
   std::vector<TopicId> again;
   std::uint64_t inner_events = 0;
   while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax &&
@@ -333,16 +333,18 @@ void RetentionWatch::look_behind_holes(TopicId topic) {
   watch_age(topic, now_ms_, kHolePauseMs);
 }
 
-std::uint64_t RetentionWatch::packed_claims_due() const {
+std::uint64_t RetentionWatch::claims_due_ms() const {
   const std::uint64_t before_ms = aged_before_ms(limits_.age_ms);
-  const std::uint64_t ended_ms = state_.ids().claims_before_ms();
+  const bool do_ids_last = state_.level() >= wire::Level::lasting_ids;
+  const std::uint64_t ended_ms = do_ids_last ? state_.topics().aged_before_ms() : state_.ids().claims_before_ms();
   const bool is_time = before_ms >= ended_ms + std::max(limits_.age_ms / kClaimSteps, kClaimStepMsMin);
-  return is_time && state_.built().has_claims(ended_ms, before_ms) ? before_ms : 0;
+  const bool is_in_log = do_ids_last && state_.ids().may_have_claims(ended_ms, before_ms);
+  return is_time && (is_in_log || state_.built().has_claims(ended_ms, before_ms)) ? before_ms : 0;
 }
 
 raft::Index RetentionWatch::claims_due(Position old) const {
   const auto claims = state_.ids().first_claims();
-  if (!claims || old <= state_.removed_to()) { return {}; }
+  if (!claims || old <= state_.removed_to() || state_.level() >= wire::Level::lasting_ids) { return {}; }
   // Log time never goes back along the log. So claims before the last event that is too old are even older. Later ones
   // may be young.
   const auto row = state_.events().index_of(old);

@@ -73,8 +73,8 @@ class RetentionWatch {
   void allow_for(std::vector<TimeLeap> leaps);
 
   /// What is to be removed as of log time `now_ms`; nothing if all topics that were looked at are within their limits.
-  /// Names at most wire::kFloorsMax topics, so ask again once the entry is applied. Claims only follow the broker's age
-  /// limit, and stay if there is none.
+  /// Names at most wire::kFloorsMax topics, so ask again once the entry is applied. Claims stay unless the broker has
+  /// an age limit.
   [[nodiscard]] std::optional<wire::RetainEntry> due(std::uint64_t now_ms, std::size_t topics_max);
   /// The topics of the last due() that begin in packs and may have to lose events. Each must be passed to found().
   [[nodiscard]] std::vector<PackedLimits> take_packed() { return std::exchange(packed_, {}); }
@@ -136,7 +136,7 @@ class RetentionWatch {
   /// Looks at the topic again when an event of this log time has reached its age.
   void watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms);
   [[nodiscard]] Known& known(TopicId topic);
-  [[nodiscard]] std::uint64_t packed_claims_due() const;
+  [[nodiscard]] std::uint64_t claims_due_ms() const;
   [[nodiscard]] raft::Index claims_due(Position old) const;
 
   RetentionLimits limits_;

@@ -82,7 +82,8 @@ class StateView {
     return {.time_ms = time_ms_,
             .claims_before = ids().claims_before(),
             .claims_before_ms = ids().claims_before_ms(),
-            .leaps = leaps()};
+            .leaps = leaps(),
+            .aged_before_ms = topics().aged_before_ms()};
   }
   /// Whether something of this entry is retained. Such an entry is never hollow.
   [[nodiscard]] bool retains(raft::Index index) const {

@@ -21,6 +21,7 @@ struct Horizon {
   raft::Index claims_before;
   std::uint64_t claims_before_ms = 0;
   std::vector<TimeLeap> leaps = {};
+  std::uint64_t aged_before_ms = 0;  ///< Topics::aged_before_ms
 };
 
 /// What has ordered a pack: a cut of the log, or a merge of packs.

@@ -213,6 +213,23 @@ constexpr Section kLossDatesSection{
     .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.groups.save_loss_dates(image); },
     .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.groups.restore_loss_dates(image); }};
 
+/// How far the broker's own retention has come, which claims follow.
+constexpr Section kAgedSection{.since = kVersionOfLevel9,
+                               .save = [](const Tables& tables, const BuiltHistory&,
+                                          ImageWriter& image) { image.number(tables.topics.aged_before_ms()); },
+                               .restore =
+                                   [](ImageReader& image, const RestoreTarget& to) {
+                                     to.tables.topics.age_before(image.u64());
+                                     return true;
+                                   },
+                               .tag = 50,
+                               .digest =
+                                   [](const Tables& tables, std::uint64_t tag, std::string& out) {
+                                     if (tables.topics.aged_before_ms() != 0) {
+                                       put_numbers(out, {tag, tables.topics.aged_before_ms()});
+                                     }
+                                   }};
+
 // --- the list
 
 constexpr std::array kSections{
@@ -234,10 +251,16 @@ constexpr auto kSectionsByTag = [] {
   return static_cast<std::uint16_t>(1 + (&section - kSections.data()));
 }
 
+/// A release that knows only level 8 refuses later sections.
+[[nodiscard]] bool is_saved(const Section& section, const Tables& tables) {
+  return section.since < kVersionOfLevel9 || tables.levels.level() >= wire::Level::saved_state_13;
+}
+
 }  // namespace
 
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image) {
   for (const Section& section : kSections) {
+    if (!is_saved(section, tables)) { continue; }
     image.number(place_of(section));
     section.save(tables, built, image);
   }
@@ -245,6 +268,7 @@ void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& i
 
 TablesSaving::TablesSaving(Tables& tables, const BuiltHistory& built) {
   for (const Section& section : kSections) {
+    if (!is_saved(section, tables)) { continue; }
     parts_.push_back({.go_on = [place = place_of(section)](Tables&, std::size_t&, ImageWriter& image) {
       image.number(place);
       return true;

@@ -39,3 +39,9 @@ WEIR_TABLE(LeapTable, leaps, table<&Tables::leaps>(kVersionOfLevel8, 39), kUnaff
 WEIR_TABLE(RemovedEvents, removed_events, table<&Tables::removed_events>(kVersionOfLevel8, 40), kRemovedEventsLifecycle)
 WEIR_TABLE(RetainedDelays, retained_delays, table<&Tables::retained_delays>(kVersionOfLevel8, 42),
            kRetainedDelaysLifecycle)
+WEIR_TABLE(LastHoles, last_holes, table<&Tables::last_holes>(kVersionOfLevel9, 60), kLastHolesLifecycle)
+WEIR_SECTION(kAgedSection)
+WEIR_TABLE(ReplacedIds, replaced_ids, table<&Tables::replaced_ids>(kVersionOfLevel9, 51), kReplacedIdsLifecycle)
+WEIR_TABLE(Retractions, retractions, table<&Tables::retractions>(kVersionOfLevel9, 70), kRetractionsLifecycle)
+WEIR_TABLE(DroppedRetractions, dropped_retractions, table<&Tables::dropped_retractions>(kVersionOfLevel9, 71),
+           kUnaffected)

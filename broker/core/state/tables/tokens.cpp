@@ -62,7 +62,27 @@ void save_token(ImageWriter& image, const std::string& name, const Token& token)
   return image;
 }
 
+[[nodiscard]] wire::Refused last_admin(const std::string& name) {
+  return refused_token(wire::RefusalKind::conflict,
+                       "token '" + name + "' is the last admin that never expires; create another one first");
+}
+
 }  // namespace
+
+wire::Refused token_exists(const std::string& name) {
+  return refused_token(
+      wire::RefusalKind::conflict,
+      "token '" + name + "' exists with another secret; send its digest to change it, or choose another name");
+}
+
+Token Token::of(const wire::TokenChange& asked, std::uint64_t created_ms) {
+  return {.digest = asked.digest,
+          .grants = asked.grants,
+          .created_ms = created_ms,
+          .expires_ms = asked.expires_ms,
+          .in_url = asked.in_url,
+          .rate = asked.rate};
+}
 
 const std::shared_ptr<const TokenTable>& Tokens::table() const {
   if (!table_) { table_ = std::make_shared<const TokenTable>(tokens_); }
@@ -70,6 +90,7 @@ const std::shared_ptr<const TokenTable>& Tokens::table() const {
 }
 
 wire::Outcome Tokens::change(const wire::TokenChange& asked, std::uint64_t time_ms) {
+  if (asked.action == wire::TokenAction::replace) { return replace(asked); }
   return asked.action == wire::TokenAction::remove ? remove(asked.name) : create(asked, time_ms);
 }
 
@@ -84,19 +105,14 @@ wire::Outcome Tokens::create(const wire::TokenChange& asked, std::uint64_t time_
         known->second.in_url == asked.in_url && known->second.rate == asked.rate) {
       return wire::TokenChanged{.what = wire::TokenWhat::unchanged};
     }
-    return refused_token(wire::RefusalKind::conflict, "token '" + asked.name +
-                                                          "' exists with another secret or other rights; remove it "
-                                                          "first, or choose another name");
+    return token_exists(asked.name);
   }
-  Token token{.digest = asked.digest,
-              .grants = asked.grants,
-              .created_ms = time_ms,
-              .expires_ms = asked.expires_ms,
-              .in_url = asked.in_url,
-              .rate = asked.rate};
+  Token token = Token::of(asked, time_ms);
   if (tokens_.empty() && !is_lasting_admin(token)) {
-    return refused_token(wire::RefusalKind::conflict, "the first token must be an admin that never expires, and '" +
-                                                          asked.name + "' is not: create an admin first");
+    return refused_token(wire::RefusalKind::conflict,
+                         "the first token must be an admin that never expires, and '" + asked.name +
+                             "' is not; the admin of a token file or a JWT does not count, as the cluster does not "
+                             "store it: store an admin first");
   }
   if (tokens_.size() >= wire::kTokensMax) {
     return refused_token(wire::RefusalKind::quota,
@@ -116,21 +132,35 @@ void Tokens::add(const std::string& name, Token token) {
   table_.reset();
 }
 
+void Tokens::take_out(const std::string& name, const Token& token) {
+  totals_.take_out(saved_token(name, token).content());
+  saving_.before_change(name, [&](ImageWriter& image) { save_token(image, name, token); });
+  saving_.removed(name);
+  expiries_.erase({token.expires_ms, name});
+  lasting_admins_ -= is_lasting_admin(token) ? 1 : 0;
+  tokens_.erase(name);
+  table_.reset();
+}
+
+wire::Outcome Tokens::replace(const wire::TokenChange& asked) {
+  const auto known = tokens_.find(asked.name);
+  if (known == tokens_.end() || known->second.digest != asked.digest) {
+    return refused_token(wire::RefusalKind::no_token, "token '" + asked.name + "' was removed meanwhile");
+  }
+  Token token = Token::of(asked, known->second.created_ms);
+  if (is_lasting_admin(known->second) && lasting_admins_ == 1 && !is_lasting_admin(token)) {
+    return last_admin(asked.name);
+  }
+  take_out(asked.name, known->second);
+  add(asked.name, std::move(token));
+  return wire::TokenChanged{.what = wire::TokenWhat::changed};
+}
+
 wire::Outcome Tokens::remove(const std::string& name) {
   const auto known = tokens_.find(name);
   if (known == tokens_.end()) { return refused_token(wire::RefusalKind::no_token, "token '" + name + "' not found"); }
-  if (is_lasting_admin(known->second) && lasting_admins_ == 1) {
-    return refused_token(wire::RefusalKind::conflict, "token '" + name +
-                                                          "' is the last admin that never expires; create another one "
-                                                          "first");
-  }
-  totals_.take_out(saved_token(name, known->second).content());
-  saving_.before_change(name, [&](ImageWriter& image) { save_token(image, name, known->second); });
-  saving_.removed(name);
-  expiries_.erase({known->second.expires_ms, name});
-  lasting_admins_ -= is_lasting_admin(known->second) ? 1 : 0;
-  tokens_.erase(name);
-  table_.reset();
+  if (is_lasting_admin(known->second) && lasting_admins_ == 1) { return last_admin(name); }
+  take_out(name, known->second);
   return wire::TokenChanged{.what = wire::TokenWhat::removed};
 }
 

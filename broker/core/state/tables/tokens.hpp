@@ -1,4 +1,4 @@
-// The tokens of the cluster, as TOKEN entries create and remove them (docs/design/state.md#tokens).
+// The tokens of the cluster, as TOKEN entries create, change and remove them (docs/design/state.md#tokens).
 // Runs on the core strand, except for the tables that it hands out: these never change, and any thread may read them.
 // Deterministic: the only clock is the log time that it is given.
 #pragma once
@@ -28,6 +28,8 @@ struct Token {
   bool in_url = false;
   wire::PublishRate rate{};
   friend bool operator==(const Token&, const Token&) = default;
+
+  [[nodiscard]] static Token of(const wire::TokenChange& asked, std::uint64_t created_ms);
 };
 
 /// By name. Never empty again once there was a token: the last admin cannot be removed.
@@ -63,7 +65,9 @@ class Tokens {
 
  private:
   wire::Outcome create(const wire::TokenChange& asked, std::uint64_t time_ms);
+  wire::Outcome replace(const wire::TokenChange& asked);
   wire::Outcome remove(const std::string& name);
+  void take_out(const std::string& name, const Token& token);
   void add(const std::string& name, Token token);
 
   TokenTable tokens_;
@@ -74,5 +78,7 @@ class Tokens {
   RowTotals totals_;
   TableSaving<std::string> saving_;
 };
+
+[[nodiscard]] wire::Refused token_exists(const std::string& name);
 
 }  // namespace weir::broker

@@ -154,9 +154,36 @@ Selector group_selector(std::string_view group, const std::vector<std::string>& 
   return selector;
 }
 
+std::string uncovered_patterns(const std::vector<std::string>& patterns, const std::vector<std::string>& by) {
+  std::string list;
+  if (patterns == by) { return list; }
+  const Selector all = selector_of(patterns);
+  const Selector covering = selector_of(by);
+  for (const Pattern& pattern : all.patterns) {
+    const auto covers = [&pattern](const Pattern& other) { return other.covers(pattern); };
+    if (std::ranges::any_of(covering.patterns, covers)) { continue; }
+    list.append(list.empty() ? "'" : ", '").append(pattern.text()).append("'");
+  }
+  return list;
+}
+
+std::uint64_t patterns_digest(const std::vector<std::string>& patterns) {
+  std::uint64_t sum = 0;
+  for (const std::string& pattern : patterns) { sum += xxh3(pattern); }
+  return sum | 1U;
+}
+
+bool Group::fits_plan(const wire::GroupChange& change) const {
+  return change.planned_for == 0 || change.planned_for == patterns_digest(patterns);
+}
+
 std::uint32_t lane_of(const wire::GroupOrder& order, const ReadEvent& event) {
   if (order.by == wire::OrderBy::none) { return 0; }
-  const wire::EventView view = as_published(event.view(), event.offset).event;
+  // Only a replayed event is read whole: the others may have to be decompressed for that.
+  const std::string_view topic = event.entry->topic(event.ordinal);
+  const wire::EventView view = replayed_group(topic)
+                                   ? as_published(event.view(), event.offset).event
+                                   : wire::EventView{.topic = topic, .key = event.entry->key(event.ordinal)};
   const std::string_view key = order.by == wire::OrderBy::key ? view.key : std::string_view{};
   return static_cast<std::uint32_t>(xxh3(key, xxh3(values::whole_topic(view.topic))) % order.lanes);
 }

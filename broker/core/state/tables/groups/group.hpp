@@ -65,6 +65,8 @@ struct Group {
   /// Everything up to here is finished.
   [[nodiscard]] Position committed() const { return ranges.empty() ? frontier : ranges.heads().begin()->second->from; }
   [[nodiscard]] bool is_ordered() const { return order.by != wire::OrderBy::none; }
+  /// Whether it still reads what a change was planned for.
+  [[nodiscard]] bool fits_plan(const wire::GroupChange& change) const;
   /// Whether a worker may get this range, as far as the range itself says.
   [[nodiscard]] bool is_due(const GroupRange& range, std::uint64_t now_ms) const {
     return range.due_ms() <= now_ms && !ranges.is_last_delivery(range);
@@ -115,6 +117,13 @@ struct Group {
 /// The topics that a group reads: what matches its patterns except its dead letters, and what is replayed to it.
 [[nodiscard]] Selector group_selector(std::string_view group, const std::vector<std::string>& patterns,
                                       const std::string& dead_letter_topic);
+
+/// Those of `patterns` that match some topic which no single one of `by` does, as a list for people.
+[[nodiscard]] std::string uncovered_patterns(const std::vector<std::string>& patterns,
+                                             const std::vector<std::string>& by);
+
+/// For GroupChange::planned_for, so it must never change. Never 0, and the same for patterns in any order.
+[[nodiscard]] std::uint64_t patterns_digest(const std::vector<std::string>& patterns);
 
 /// Stored ranges depend on the result, so it must never change.
 [[nodiscard]] std::uint32_t lane_of(const wire::GroupOrder& order, const ReadEvent& event);

@@ -15,44 +15,59 @@ constexpr std::string_view kErasedReason = "erased";
   return wire::refusal(wire::RefusalKind::conflict, "group '" + asked.group + "' " + what);
 }
 
-[[nodiscard]] wire::GroupOrder order_after(const wire::GroupChange& asked, const Group& group) {
-  wire::GroupOrder order = asked.order.value_or(group.order);
-  if (order.by != wire::OrderBy::none && order.lanes == 0) {
-    order.lanes = group.is_ordered() ? group.order.lanes : wire::kLanesDefault;
-  }
-  return order;
-}
-
 [[nodiscard]] std::optional<wire::Refused> check_put(const wire::GroupChange& asked, const Group& group) {
   const auto& patterns = asked.patterns.empty() ? group.patterns : asked.patterns;
   const std::string topic = asked.dead_letters.value_or(group.dead_letters).topic;
   if (!topic.empty() && std::ranges::find(patterns, topic) != patterns.end()) {
     return group_conflict(asked, "reads '" + topic + "', so its dead letters cannot go there; choose another topic");
   }
+  const bool seeks = asked.start != wire::GroupStart::keep && !asked.start_if_new;
   // Ranges belong to lanes, and would mean other events.
-  if (order_after(asked, group) != group.order && !group.ranges.empty() && asked.start == wire::GroupStart::keep) {
-    return group_conflict(asked,
-                          "has events that are leased or waiting, so its order cannot change; let its workers finish "
-                          "them, or seek in the same request");
+  if (order_after(asked, group.order) != group.order && !group.ranges.empty() && !seeks) {
+    return group_conflict(
+        asked,
+        "has events that are leased or waiting, so its order and lanes cannot change; let its workers finish them");
   }
   return std::nullopt;
 }
 
 /// For create, if the group exists.
-[[nodiscard]] std::optional<wire::Refused> check_same(const wire::GroupChange& asked, const Group& group) {
-  if (group.patterns != asked.patterns) {
-    return group_conflict(asked, "exists and reads other topics; change it with PUT");
+[[nodiscard]] std::optional<wire::Refused> check_same(const wire::GroupChange& asked, const Group& group,
+                                                      wire::Level level) {
+  const wire::DeadLetters dead_letters = asked.dead_letters.value_or(group.dead_letters);
+  const wire::GroupOrder order = order_after(asked, group.order);
+  const bool has_same_patterns = level >= wire::Level::declarations
+                                     ? std::ranges::is_permutation(group.patterns, asked.patterns)
+                                     : group.patterns == asked.patterns;
+  std::string names;
+  const auto compare = [&names](const char* name, bool is_same) {
+    if (!is_same) { names.append(names.empty() ? "" : ", ").append(name); }
+  };
+  compare("patterns", has_same_patterns);
+  compare("max_deliveries", dead_letters.max_deliveries == group.dead_letters.max_deliveries);
+  compare("dead_letter", dead_letters.topic == group.dead_letters.topic);
+  compare("order", order.by == group.order.by);
+  compare("lanes", order.lanes == group.order.lanes);
+  if (names.empty()) { return std::nullopt; }
+  wire::Refused refused = group_conflict(
+      asked, "exists with other settings: " + names + "; change them with `weir apply`, or with a PUT of only those");
+  const bool has_other_settings = dead_letters != group.dead_letters || order != group.order;
+  if (!has_other_settings && uncovered_patterns(asked.patterns, group.patterns).empty() &&
+      !uncovered_patterns(group.patterns, asked.patterns).empty()) {
+    refused.reason = values::Reason::more_topics;
   }
-  if (asked.dead_letters && *asked.dead_letters != group.dead_letters) {
-    return group_conflict(asked, "exists and has another dead-letter topic or limit; change it with PUT");
-  }
-  if (order_after(asked, group) != group.order) {
-    return group_conflict(asked, "exists and has another order or number of lanes; change it with PUT");
-  }
-  return std::nullopt;
+  return refused;
 }
 
 }  // namespace
+
+wire::GroupOrder order_after(const wire::GroupChange& asked, wire::GroupOrder before) {
+  wire::GroupOrder order = asked.order.value_or(before);
+  if (order.by != wire::OrderBy::none && order.lanes == 0) {
+    order.lanes = before.by != wire::OrderBy::none ? before.lanes : wire::kLanesDefault;
+  }
+  return order;
+}
 
 wire::Refused no_such_group(std::string_view name) {
   return wire::refusal(wire::RefusalKind::no_group, "group '" + std::string(name) + "' not found");
@@ -72,6 +87,11 @@ std::vector<std::string> Groups::with_dead_letters_in(std::string_view topic) co
   auto row = by_dead_letters_.lower_bound(std::pair(std::string(topic), std::string()));
   for (; row != by_dead_letters_.end() && row->first == topic; ++row) { names.push_back(row->second); }
   return names;
+}
+
+std::optional<std::string> Groups::dead_letter_topic_after(std::string_view topic) const {
+  const auto row = by_dead_letters_.lower_bound(std::pair(std::string(topic) + '\0', std::string()));
+  return row == by_dead_letters_.end() ? std::nullopt : std::optional(row->first);
 }
 
 void Groups::index_dead_letters(const std::string& name, const Group& group) {
@@ -94,12 +114,19 @@ std::optional<wire::Refused> Groups::check_count(const std::string& name, wire::
   return refuse(kTenantGroupsMax, " whose names begin with '" + tenant + ".'");
 }
 
+std::optional<wire::Refused> Groups::refusal_of_put(const wire::GroupChange& asked, wire::Level level) const {
+  if (const Group* const known = find(asked.group)) {
+    return asked.action == wire::GroupAction::create ? check_same(asked, *known, level) : check_put(asked, *known);
+  }
+  if (asked.patterns.empty()) { return no_such_group(asked.group); }
+  auto refused = check_count(asked.group, level);
+  return refused ? refused : check_put(asked, Group{});
+}
+
 wire::Outcome Groups::put(const wire::GroupChange& asked, std::optional<Start> start, wire::Level level) {
+  if (auto refused = refusal_of_put(asked, level)) { return *std::move(refused); }
   auto place = groups_.find(asked.group);
   if (place == groups_.end()) {
-    if (asked.patterns.empty()) { return no_such_group(asked.group); }
-    if (auto refusal = check_count(asked.group, level)) { return *std::move(refusal); }
-    if (auto refusal = check_put(asked, Group{})) { return *std::move(refusal); }
     saving_.before_adding(asked.group);
     place = groups_.emplace(asked.group, Group{}).first;
     add(place->first, place->second);
@@ -107,17 +134,13 @@ wire::Outcome Groups::put(const wire::GroupChange& asked, std::optional<Start> s
     created.what = wire::GroupWhat::created;
     return created;
   }
-  if (asked.action == wire::GroupAction::create) {
-    if (auto refusal = check_same(asked, place->second)) { return *std::move(refusal); }
-    return group_changed(wire::GroupWhat::unchanged, place->second);
-  }
-  if (auto refusal = check_put(asked, place->second)) { return *std::move(refusal); }
+  if (asked.action == wire::GroupAction::create) { return group_changed(wire::GroupWhat::unchanged, place->second); }
   return amend(place, asked, start);
 }
 
 wire::GroupChanged Groups::amend(Place place, const wire::GroupChange& asked, std::optional<Start> start) {
   const Group& before = place->second;
-  const wire::GroupOrder order = order_after(asked, before);
+  const wire::GroupOrder order = order_after(asked, before.order);
   const bool same = !start && (asked.patterns.empty() || asked.patterns == before.patterns) &&
                     asked.dead_letters.value_or(before.dead_letters) == before.dead_letters && order == before.order;
   by_dead_letters_.erase(std::pair(before.dead_letters.topic, asked.group));

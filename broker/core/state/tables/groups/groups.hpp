@@ -56,10 +56,14 @@ class Groups {
   [[nodiscard]] const std::set<std::string, std::less<>>& at_limit() const { return at_limit_; }
   /// The names of those with this dead-letter topic, in order.
   [[nodiscard]] std::vector<std::string> with_dead_letters_in(std::string_view topic) const;
+  /// The first dead-letter topic of any group whose name follows this one.
+  [[nodiscard]] std::optional<std::string> dead_letter_topic_after(std::string_view topic) const;
   /// Covers all groups; 0 while there are none.
   [[nodiscard]] std::uint64_t digest() const { return totals_.digest; }
   [[nodiscard]] bool has_room(const Group& group, Growth growth, wire::Level level) const;
 
+  /// Why put() would refuse.
+  [[nodiscard]] std::optional<wire::Refused> refusal_of_put(const wire::GroupChange& asked, wire::Level level) const;
   /// Handles put and create. Without `start`, a group stays where it is.
   wire::Outcome put(const wire::GroupChange& asked, std::optional<Start> start, wire::Level level);
   wire::Outcome remove(std::string_view name);
@@ -165,6 +169,8 @@ class Groups {
   std::optional<RangeSaving> saving_ranges_;
 };
 
+/// The order that a put leaves.
+[[nodiscard]] wire::GroupOrder order_after(const wire::GroupChange& asked, wire::GroupOrder before);
 [[nodiscard]] wire::Refused no_such_group(std::string_view name);
 /// The group after a change.
 [[nodiscard]] wire::GroupChanged group_changed(wire::GroupWhat what, const Group& group, std::uint64_t lease = 0);

@@ -178,8 +178,8 @@ wire::Outcome Groups::queue(const wire::GroupChange& asked, Now now) {
   if (place == groups_.end()) { return no_such_group(asked.group); }
   const Group& before = place->second;
   const auto fits = [&](const wire::GroupPart& part) { return part.lane < before.order.lanes && part.to <= asked.to; };
-  if (asked.order != before.order || asked.from != before.frontier || asked.to > now.last_position ||
-      !std::ranges::all_of(asked.parts, fits)) {
+  if (asked.order != before.order || !before.fits_plan(asked) || asked.from != before.frontier ||
+      asked.to > now.last_position || !std::ranges::all_of(asked.parts, fits)) {
     return moved_on();
   }
   alter(place, [&](Group& group) {
@@ -204,8 +204,8 @@ wire::Outcome Groups::claim(const wire::GroupChange& asked, Now now) {
   std::vector<wire::GroupPart> parts = asked.parts;
   if (parts.empty()) { parts.push_back({.lane = 0, .count = 0, .from = asked.from, .to = asked.to}); }
   const auto is_free = [&](const wire::GroupPart& part) { return may_claim(before, asked, part, now); };
-  if (asked.order.value_or(wire::GroupOrder{}) != before.order || !std::ranges::all_of(parts, is_free) ||
-      before.ranges.claimed(asked.claim_id, now.time_ms) != nullptr) {
+  if (asked.order.value_or(wire::GroupOrder{}) != before.order || !before.fits_plan(asked) ||
+      !std::ranges::all_of(parts, is_free) || before.ranges.claimed(asked.claim_id, now.time_ms) != nullptr) {
     return moved_on();
   }
   if (auto refused = check_room(before, asked, parts.front(), now)) { return *std::move(refused); }

@@ -12,6 +12,8 @@ constexpr std::size_t kRowsMax = ~std::uint32_t{0};
 constexpr std::uint64_t kTopicsMax = ~std::uint32_t{0};
 // As many parts as one entry may have. Copying them takes a millisecond at most.
 constexpr std::size_t kPartsAtOnce = std::size_t{1} << 16U;
+// A row gets a ByteMark if it ends so far from the last one. One for each row would make small rows a third larger.
+constexpr std::uint64_t kBytesPerMark = std::uint64_t{64} << 10U;
 
 }  // namespace
 
@@ -73,8 +75,19 @@ void EventIndex::add(const EntryRow& row) {
   }
   for (const std::uint32_t ordinal : row.skipped) { skipped_.push_back(ordinal); }
   rows_.push_back(compact);
+  const std::uint64_t bytes_before = body_bytes_;
+  for (const TopicPart& part : row.topics) { body_bytes_ += part.bytes; }
+  if (byte_marks_.empty() || body_bytes_ - byte_marks_.back().bytes_before >= kBytesPerMark) {
+    byte_marks_.push_back({row.log_index.value, bytes_before});
+  }
   added_to_ = row.first_position.value + row.stored_count - 1;
   last_position_ = std::max(last_position_, added_to_);
+}
+
+std::uint64_t EventIndex::body_bytes_after(raft::Index index) const {
+  const std::size_t mark =
+      byte_marks_.first_where([index](const ByteMark& each) { return each.log_index > index.value; });
+  return mark == byte_marks_.size() ? 0 : body_bytes_ - byte_marks_[mark].bytes_before;
 }
 
 void EventIndex::resume(Position last_position) {
@@ -111,6 +124,8 @@ void EventIndex::drop_before(raft::Index index, std::size_t rows_max, std::size_
     drop_parts(rows_[number]);
   }
   rows_.drop_before(number);
+  byte_marks_.drop_before(
+      byte_marks_.first_where([index](const ByteMark& each) { return each.log_index >= index.value; }));
   const std::size_t run =
       skipped_runs_.first_where([&](const SkippedRun& skipped) { return widen(skipped.row, first) >= number; });
   if (run == skipped_runs_.first()) { return; }

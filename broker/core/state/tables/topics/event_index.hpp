@@ -85,6 +85,11 @@ class EventIndex {
   [[nodiscard]] Position last_position() const;  ///< 0 = no event yet
   [[nodiscard]] std::size_t row_count() const;   ///< rows that are kept
 
+  /// The size of the bodies in the rows behind this entry, less up to 64 KiB.
+  [[nodiscard]] std::uint64_t body_bytes_after(raft::Index index) const;
+  /// The same of all rows that were ever added to this object.
+  [[nodiscard]] std::uint64_t body_bytes_added() const { return body_bytes_; }
+
   /// The offset the topic's next event gets; 0 for a topic without events.
   [[nodiscard]] Offset next_offset(TopicId topic) const;
 
@@ -173,6 +178,10 @@ class EventIndex {
     std::uint32_t count;
     std::uint64_t first;  ///< in skipped_
   };
+  struct ByteMark {
+    std::uint64_t log_index;
+    std::uint64_t bytes_before;  ///< body_bytes_ before its row was added
+  };
   static constexpr std::uint32_t kSeveralTopics = ~std::uint32_t{0};
 
   // Numbers of rows and parts are kept in 32 bits. There are never 2^32 of them at a time, so the upper half follows
@@ -208,6 +217,8 @@ class EventIndex {
   GrowVector<PartRef> several_;              ///< lists of parts: {number of parts, 0, 0}, then that many, by topic
   GrowVector<SkippedRun> skipped_runs_;      ///< for rows with skipped events, ascending
   GrowVector<std::uint32_t> skipped_;
+  GrowVector<ByteMark> byte_marks_;  ///< for some rows, ascending
+  std::uint64_t body_bytes_ = 0;
   /// By row: how many topics have their oldest kept part there.
   std::map<std::size_t, std::size_t> kept_rows_;
   std::size_t forgotten_count_ = 0;

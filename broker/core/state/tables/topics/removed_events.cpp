@@ -44,6 +44,11 @@ void RemovedEvents::note_replaced_to(Position position) {
   is_saved_ = false;
 }
 
+void RemovedEvents::note_entry(raft::Index index) {
+  last_entry_ = index;
+  is_saved_ = false;
+}
+
 void RemovedEvents::erase(Position position) {
   const auto row = rows_.find(position);
   if (row == rows_.end()) { return; }
@@ -70,11 +75,20 @@ void RemovedEvents::erase_within(Position after, Position last) {
 }
 
 void RemovedEvents::drop_before(TopicId topic, Offset floor) {
-  for (auto own = by_topic_.find(topic); own != by_topic_.end(); own = by_topic_.find(topic)) {
-    const Position oldest = *own->second.begin();
-    if (rows_.at(oldest).offset >= floor) { return; }
-    erase(oldest);
+  if (by_topic_.contains(topic)) { floors_.emplace_back(topic, floor); }
+}
+
+bool RemovedEvents::resume_dropping(std::size_t budget) {
+  for (; !floors_.empty() && budget > 0; --budget) {
+    const auto [topic, floor] = floors_.back();
+    const auto own = by_topic_.find(topic);
+    if (own != by_topic_.end() && rows_.at(*own->second.begin()).offset < floor) {
+      erase(*own->second.begin());
+    } else {
+      floors_.pop_back();
+    }
   }
+  return floors_.empty();
 }
 
 // --- checkpoints
@@ -89,7 +103,8 @@ void RemovedEvents::save(ImageWriter& image) const {
     topics[i++] = static_cast<std::uint32_t>(row.topic.value);
   }
   RowWriter writer;
-  writer.finish(schema::CreateRemovedEventsDirect(writer.builder(), &positions, &offsets, &topics, replaced_to_.value),
+  writer.finish(schema::CreateRemovedEventsDirect(writer.builder(), &positions, &offsets, &topics, replaced_to_.value,
+                                                  last_entry_.value),
                 image);
 }
 
@@ -120,6 +135,7 @@ bool RemovedEvents::restore(ImageReader& image) {
     add(position, {.topic = TopicId{row->topics()->Get(i)}, .offset = Offset{row->offsets()->Get(i)}});
   }
   replaced_to_ = Position{row->replaced_to()};
+  last_entry_ = raft::Index{row->last_entry()};
   return true;
 }
 

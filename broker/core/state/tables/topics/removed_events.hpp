@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/tables/topics/block_set.hpp"
@@ -35,19 +37,24 @@ class RemovedEvents {
   [[nodiscard]] wire::PositionSet within(Position after, Position last) const;
   /// Every event that was removed from a compacted topic had been replaced up to here.
   [[nodiscard]] Position replaced_to() const { return replaced_to_; }
+  /// The last entry with a removal, from Level::selected_removals on. A copy that was read before it is refused.
+  [[nodiscard]] raft::Index last_entry() const { return last_entry_; }
 
   /// Requires a position that it does not contain.
   void add(Position position, Row row);
   void note_replaced_to(Position position);
+  void note_entry(raft::Index index);
   // --- These pass over positions that it does not contain.
   void erase(Position position);
   void erase(const wire::PositionSet& positions);
   void erase_within(Position after, Position last);
-  /// The floor of this partition has risen.
+  /// The floor of this partition has risen. resume_dropping() must finish before the entry is applied.
   void drop_before(TopicId topic, Offset floor);
+  /// False: `budget` did not suffice.
+  [[nodiscard]] bool resume_dropping(std::size_t budget);
 
   // --- as in SavedTable. The table is one row of the schema, which is encoded again only after a change.
-  [[nodiscard]] std::uint64_t digest() const { return digest_; }
+  [[nodiscard]] std::uint64_t digest() const { return digest_ ^ last_entry_.value; }
   void save(ImageWriter& image) const;
   void begin_saving();
   [[nodiscard]] std::size_t saved_bytes() const { return saved_.size(); }
@@ -61,6 +68,8 @@ class RemovedEvents {
   Rows rows_;
   ByTopic by_topic_;
   Position replaced_to_;
+  raft::Index last_entry_;
+  std::vector<std::pair<TopicId, Offset>> floors_;  ///< below which rows are yet to be dropped
   std::uint64_t digest_ = 0;
   std::string saved_;  ///< what save() wrote at the last begin_saving()
   bool is_saved_ = false;

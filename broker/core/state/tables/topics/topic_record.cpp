@@ -45,6 +45,9 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   row.add_outlived(topic.dedup.outlived);
   row.add_window_from(topic.dedup.window_from.value);
   row.add_delays_from_ms(topic.dedup.delays_from_ms);
+  row.add_trimmed_to(topic.dedup.trimmed_to.value);
+  row.add_trimmed_from_ms(topic.dedup.trimmed_from_ms);
+  row.add_claims_from_ms(topic.dedup.claims_from_ms);
   row.add_removed_to(topic.removed_to.value);
   row.add_removed_at(topic.dates.removed_at.value);
   row.add_claims_before(topic.claims_before.value);
@@ -60,6 +63,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   row.add_partitions(topic.partitions);
   add_settings(writer.builder(), settings, wire::SettingForm::on_off);
   row.add_inherited(topic.inherited);
+  row.add_has_had_ttl(topic.has_had_ttl);
   row.add_has_holes(topic.has_holes);
   row.add_has_only_removals(topic.has_only_removals);
   row.add_removed(topic.removed);
@@ -91,6 +95,9 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   topic.dedup.outlived = row->outlived();
   topic.dedup.window_from = raft::Index{row->window_from()};
   topic.dedup.delays_from_ms = row->delays_from_ms();
+  topic.dedup.trimmed_to = Offset{row->trimmed_to()};
+  topic.dedup.trimmed_from_ms = row->trimmed_from_ms();
+  topic.dedup.claims_from_ms = row->claims_from_ms();
   topic.removed_to = Position{row->removed_to()};
   topic.dates.removed_at = raft::Index{row->removed_at()};
   topic.claims_before = raft::Index{row->claims_before()};
@@ -102,6 +109,7 @@ void save_topic(const TopicRecord& record, ImageWriter& image) {
   topic.settings = settings_in(*row);
   topic.partitions = row->partitions();
   topic.inherited = row->inherited();
+  topic.has_had_ttl = row->has_had_ttl();
   topic.has_holes = row->has_holes();
   topic.has_only_removals = row->has_only_removals();
   topic.removed = row->removed();

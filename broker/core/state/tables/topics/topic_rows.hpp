@@ -61,8 +61,10 @@ struct Topic {
   // --- from level 7 on
   /// Its last use without an event: while it lives, a claim of an id; once it has expired, one by Kafka's consumers.
   std::uint64_t used_ms = 0;
-  /// What quotas add to `bytes`, which still count the events that compaction has removed.
+  /// What quotas add to `bytes`, which still count the events that were compacted or removed.
   std::int64_t usage_correction = 0;
+  // --- from level 9 on
+  bool has_had_ttl = false;  ///< so removing a key's latest event may uncover one with a time to live
 
   /// How long its ids, claims and keys of batches last, besides what `settings.dedup_ms` says.
   struct Dedup {
@@ -70,10 +72,14 @@ struct Topic {
     raft::Index forever_from = {};  ///< ids that entries from this one on stored have rows in ForeverIds; 0 = none do
     std::uint64_t outlived = 0;     ///< so many offsets below the floor have ids that count until their window ends
     // --- from Level::dedup_rule on
-    raft::Index window_from = {};  ///< it has had a window, of whatever length, since this entry
+    raft::Index window_from = {};  ///< keys of batches from before this entry have left its window, whatever their age
     /// Its delayed events that were due before this log time neither wait nor are retained. 0 = no batch with a key
     /// has delayed an event for it, so nothing follows them.
     std::uint64_t delays_from_ms = 0;
+    // --- from Level::lasting_ids on: what `retained` had let go when a setting changed
+    Offset trimmed_to = {};             ///< the floor when it last got a window in place of that
+    std::uint64_t trimmed_from_ms = 0;  ///< TopicRule::loose_from at that moment
+    std::uint64_t claims_from_ms = 0;   ///< TopicRule::claims_from
   };
   Dedup dedup = {};
 
@@ -95,6 +101,8 @@ struct Topic {
   [[nodiscard]] bool may_be_forgotten() const { return removed && expired && !pinned && created_at != raft::Index{}; }
 
   [[nodiscard]] wire::TopicSettings own_settings() const;
+  /// The retention age that its claims follow under `retained`. 0 = only the broker's; kNumberLimit = they never end.
+  [[nodiscard]] std::uint64_t claim_age_ms() const;
   [[nodiscard]] TopicRule rule() const {
     return {.first_offset = first_offset,
             .claims_before = claims_before,
@@ -105,7 +113,11 @@ struct Topic {
             .pinned = pinned,
             .outlived = dedup.outlived,
             .window_from = dedup.window_from,
-            .delays_from_ms = dedup.delays_from_ms};
+            .delays_from_ms = dedup.delays_from_ms,
+            .trimmed_to = dedup.trimmed_to,
+            .trimmed_from_ms = dedup.trimmed_from_ms,
+            .claims_from_ms = dedup.claims_from_ms,
+            .claim_age_ms = claim_age_ms()};
   }
 };
 

@@ -10,11 +10,33 @@ namespace {
 
 constexpr std::size_t kRuleRecordBytes = (5 * sizeof(std::uint64_t)) + 1;
 
+/// What has an earlier log time is older than `age_ms`.
+[[nodiscard]] std::uint64_t time_of_age(std::uint64_t age_ms, std::uint64_t now_ms, std::span<const TimeLeap> leaps) {
+  return now_ms - std::min(now_ms, age_in_log_time(age_ms, leaps));
+}
+
 }  // namespace
 
 std::uint64_t TopicRule::ids_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const {
   if (dedup.kind != wire::Setting::Kind::value && dedup.kind != wire::Setting::Kind::off) { return ids_from_ms; }
-  return std::max(ids_from_ms, now_ms - std::min(now_ms, age_in_log_time(dedup.value, leaps)));
+  return std::max(ids_from_ms, time_of_age(dedup.value, now_ms, leaps));
+}
+
+std::uint64_t TopicRule::loose_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const {
+  const std::uint64_t shortest_ms = follows_events() ? time_of_age(kRetainedWindowMsMin, now_ms, leaps) : 0;
+  return std::max({ids_from(now_ms, leaps), trimmed_from_ms, shortest_ms});
+}
+
+std::uint64_t TopicRule::claims_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps,
+                                     std::uint64_t aged_before_ms) const {
+  const std::uint64_t own_ms = time_of_age(std::max(claim_age_ms, kRetainedWindowMsMin), now_ms, leaps);
+  return std::max({ids_from(now_ms, leaps), claims_from_ms, follows_events() ? std::min(own_ms, aged_before_ms) : 0});
+}
+
+bool TopicRule::knows_id(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms,
+                         std::span<const TimeLeap> leaps) const {
+  const bool is_loose = offset < (follows_events() ? first_offset : trimmed_to);
+  return offset >= first_id_offset() && stored_ms >= (is_loose ? loose_from(now_ms, leaps) : ids_from(now_ms, leaps));
 }
 
 void RuleHistory::keep(std::uint64_t oldest, std::uint64_t newest) {
@@ -56,7 +78,8 @@ void RuleHistory::save(const Record& record, ImageWriter& image) {
   writer.finish(
       schema::CreateTopicRule(writer.builder(), record.entry, rule.first_offset.value, rule.claims_before.value,
                               rule.ids_from_ms, &dedup, rule.created_at.value, rule.created_after.value, rule.pinned,
-                              rule.outlived, rule.window_from.value, rule.delays_from_ms),
+                              rule.outlived, rule.window_from.value, rule.delays_from_ms, rule.trimmed_to.value,
+                              rule.trimmed_from_ms, rule.claims_from_ms, rule.claim_age_ms),
       image);
 }
 
@@ -75,7 +98,11 @@ RuleHistory::Record RuleHistory::restore_record(ImageReader& image) {
                    .pinned = row->pinned(),
                    .outlived = row->outlived(),
                    .window_from = raft::Index{row->window_from()},
-                   .delays_from_ms = row->delays_from_ms()}};
+                   .delays_from_ms = row->delays_from_ms(),
+                   .trimmed_to = Offset{row->trimmed_to()},
+                   .trimmed_from_ms = row->trimmed_from_ms(),
+                   .claims_from_ms = row->claims_from_ms(),
+                   .claim_age_ms = row->claim_age_ms()}};
 }
 
 void RuleHistory::save(ImageWriter& image) const {

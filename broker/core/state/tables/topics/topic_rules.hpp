@@ -18,7 +18,10 @@
 
 namespace weir::broker {
 
-/// What it has let go never comes back, whatever changes later.
+/// The shortest window of `dedup: retained`. It covers the retries of clients, and a failover or a restart among them.
+inline constexpr std::uint64_t kRetainedWindowMsMin = 300'000;
+
+/// What it has let go never comes back, whatever changes later. Its fields are those of Topic.
 struct TopicRule {
   Offset first_offset = {};
   raft::Index claims_before = {};
@@ -30,20 +33,42 @@ struct TopicRule {
   std::uint64_t outlived = 0;
   raft::Index window_from = {};
   std::uint64_t delays_from_ms = 0;
+  Offset trimmed_to = {};
+  std::uint64_t trimmed_from_ms = 0;
+  std::uint64_t claims_from_ms = 0;
+  std::uint64_t claim_age_ms = 0;
   friend bool operator==(const TopicRule&, const TopicRule&) = default;
 
   /// Whether ids last for a time, whatever happens to their events. `forever` is the longest.
   [[nodiscard]] bool has_window() const {
     return dedup.kind == wire::Setting::Kind::value || dedup.kind == wire::Setting::Kind::forever;
   }
-  /// At log time `now_ms`, ids from before this time are forgotten.
+  /// Whether ids last as long as their events: `retained`, which is the default.
+  [[nodiscard]] bool follows_events() const { return !has_window() && dedup.kind != wire::Setting::Kind::off; }
+
+  // --- At log time `now_ms`, what is older than these times is forgotten.
+  /// Everything.
   [[nodiscard]] std::uint64_t ids_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const;
+  /// What no retained event keeps known.
+  [[nodiscard]] std::uint64_t loose_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps) const;
+  /// Claims and releases. The broker's own retention has passed what is older than `aged_before_ms`.
+  [[nodiscard]] std::uint64_t claims_from(std::uint64_t now_ms, std::span<const TimeLeap> leaps,
+                                          std::uint64_t aged_before_ms) const;
+
   /// The ids of events below this offset are gone, whatever their window.
   [[nodiscard]] Offset first_id_offset() const { return Offset{first_offset.value - outlived}; }
-  /// Whether an event that was stored at `stored_ms` is retained, or is removed and still recognises its retry.
+  /// Whether the id of an event that was stored at `stored_ms` counts. If so, the ids of all later events do.
+  [[nodiscard]] bool knows_id(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms,
+                              std::span<const TimeLeap> leaps) const;
+  /// Whether such an event is retained, or is removed and still recognises its retry.
   [[nodiscard]] bool knows_event(Offset offset, std::uint64_t stored_ms, std::uint64_t now_ms,
                                  std::span<const TimeLeap> leaps) const {
-    return offset >= first_offset || (offset >= first_id_offset() && stored_ms >= ids_from(now_ms, leaps));
+    return offset >= first_offset || knows_id(offset, stored_ms, now_ms, leaps);
+  }
+  /// Whether the id of a delayed event counts that this entry has recorded as replaced.
+  [[nodiscard]] bool knows_replaced(raft::Index index, std::uint64_t time_ms, std::uint64_t now_ms,
+                                    std::span<const TimeLeap> leaps) const {
+    return index >= created_at && index >= claims_before && time_ms >= loose_from(now_ms, leaps);
   }
 };
 

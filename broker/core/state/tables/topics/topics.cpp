@@ -73,7 +73,8 @@ TopicInfo Topics::info(TopicId topic) const {
                  .settings = known.own_settings(),
                  .bytes = known.bytes,
                  .uuid = uuid(topic),
-                 .is_closed = known.closed};
+                 .is_closed = known.closed,
+                 .since_ms = known.since_ms};
   if (known.partitions == 1) { return info; }
   info.partitions.resize(known.partitions);
   info.partitions.front() = {known.first_offset, info.next_offset, known.bytes};
@@ -158,9 +159,13 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
   return created;
 }
 
+std::optional<wire::Refused> Topics::check_settings(const wire::TopicChange& asked, const Defaults& defaults) const {
+  auto refused = check_partitions(asked);
+  return refused ? refused : check_ends(asked, defaults);
+}
+
 wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
-  if (auto refused = check_partitions(asked)) { return *std::move(refused); }
-  if (auto refused = check_ends(asked)) { return *std::move(refused); }
+  if (auto refused = check_settings(asked, defaults_)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     const std::string prefix = asked.topic.substr(0, asked.topic.find('*'));
     const std::uint64_t before = defaults_.digest();
@@ -304,13 +309,14 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   const wire::TopicSettings settings = presence == Presence::live ? defaults_.in_force(amended.name, own) : own;
   unlist_end(topic, amended);
   count_settings(amended, ~std::uint64_t{0});
-  change_window(amended, settings.dedup_ms, when);
+  const TopicRule before = amended.rule();
   // A round that was surveyed before may still be on its way into the log, unless no topic was ever compacted.
   if (settings.compact == true && amended.settings.compact != true && has_holes_) {
     amended.dates.compacted_after = std::max(amended.dates.compacted_after, when.packed_to);
   }
   amended.settings = settings;
   amended.inherited = inherited_of(own.all(), settings.all());
+  change_window(amended, before, when);
   amended.has_holes = amended.has_holes || settings.compact == true;
   amended.has_only_removals = amended.has_only_removals && settings.compact != true;
   if (amended.dedup.outlived != 0 && !ids_outlive_events(amended)) { amended.dedup.outlived = 0; }
@@ -318,13 +324,13 @@ void Topics::amend(TopicId topic, const wire::TopicSettings& own, Presence prese
   const bool is_dated = when.index >= rows_from_;
   if (presence != Presence::live) {
     amended.last_time_ms = 0;
-    amended.dedup.delays_from_ms = 0;
+    amended.dedup = {.ids_from_ms = amended.dedup.ids_from_ms};
     amended.closed = false;
     amended.expired = presence == Presence::expired;
     amended.pinned = amended.pinned || (is_dated && !amended.expired);
-    amended.since_ms = amended.expired ? time_ms_ : 0;
+    amended.since_ms = amended.expired ? now_.time_ms : 0;
   } else if (is_dated && (amended.removed || amended.since_ms == 0)) {
-    amended.since_ms = time_ms_;
+    amended.since_ms = now_.time_ms;
   }
   amended.removed = presence != Presence::live;
   count_settings(amended, 1);
@@ -361,6 +367,10 @@ void Topics::count_settings(const Topic& topic, std::uint64_t more) {
   }
   if (topic.dedup.window_from != raft::Index{} || topic.dedup.delays_from_ms != 0) {
     settings_digest_ ^= xxh3(topic.name, ~(std::rotl(topic.dedup.window_from.value, 40) ^ topic.dedup.delays_from_ms));
+  }
+  if (topic.dedup.trimmed_from_ms != 0 || topic.dedup.claims_from_ms != 0) {
+    const std::uint64_t trimmed = std::rotl(topic.dedup.trimmed_to.value, 44) ^ topic.dedup.trimmed_from_ms;
+    settings_digest_ ^= xxh3(topic.name, std::rotl(trimmed, 21) ^ topic.dedup.claims_from_ms);
   }
   static_assert(values::kSlottedSettings.size() == 7, "a new setting needs a place in the digest, at a new level");
   if (topic.settings.expire_ms || topic.closed || topic.expired) {
@@ -417,7 +427,7 @@ void Topics::raise_floor(TopicId topic, const wire::Floor& floor, raft::Index in
   }
   raised.bytes -= floor.first_offset == next ? raised.bytes : std::min(raised.bytes, floor.bytes);
   raised.usage_correction = floor.first_offset == next ? 0 : correction_after(raised.usage_correction, floor.bytes);
-  compacted_floors_ += raised.settings.compact == true ? 1 : 0;
+  compacted_floors_ += raised.settings.compact == true || before.usage_correction != 0 ? 1 : 0;
   events_.raise_floor(topic, floor.first_offset);
   unlist_losses(topic);
   raised.removed_to = floor.removed_to;
@@ -430,6 +440,12 @@ void Topics::note_hole(TopicId id) {
   before_change(id);
   Topic& topic = rows_.change(id);
   topic.has_holes = topic.has_only_removals = has_holes_ = true;
+}
+
+void Topics::note_ttl(TopicId id) {
+  if (rows_[id].has_had_ttl) { return; }
+  before_change(id);
+  rows_.change(id).has_had_ttl = true;
 }
 
 void Topics::correct_usage(const wire::Recount& recount, raft::Index surveyed_at) {
@@ -445,7 +461,9 @@ void Topics::correct_usage(const wire::Recount& recount, raft::Index surveyed_at
 
 void Topics::before_new_rule(TopicId topic) {
   before_change(topic);
-  history_.before_change(topic, rows_[topic].rule());
+  TopicRule rule = rows_[topic].rule();
+  if (level_ < wire::Level::lasting_ids) { rule.claim_age_ms = 0; }  // it ends no claim yet, and is not saved
+  history_.before_change(topic, rule);
 }
 
 }  // namespace weir::broker

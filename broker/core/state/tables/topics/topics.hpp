@@ -78,7 +78,8 @@ class Topics {
   [[nodiscard]] std::uint64_t settings_digest() const { return settings_digest_ ^ defaults_.digest(); }
   [[nodiscard]] const Defaults& defaults() const { return defaults_; }
   [[nodiscard]] bool has_compacted() const { return counts_.compacted != 0; }
-  /// Changes whenever retention removes a part of a compacted topic. It differs between members.
+  /// Changes whenever retention removes a part of a topic that is compacted, or has a correction of its usage. It
+  /// differs between members.
   [[nodiscard]] std::uint64_t compacted_floors() const { return compacted_floors_; }
   /// Whether any topic has Topic::has_holes.
   [[nodiscard]] bool has_holes() const { return has_holes_; }
@@ -93,11 +94,15 @@ class Topics {
   }
   /// The topic, if it remembers ids forever.
   [[nodiscard]] std::optional<TopicId> find_forever(std::string_view name) const;
-  /// False = all topics remember an id as long as its event.
+  /// False = all topics have the default window.
   [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.rows().empty(); }
 
   /// Whether retention has removed events whose ids, or keys of batches, may still count.
   [[nodiscard]] bool has_outlived_ids() const { return counts_.outlived != 0; }
+  /// The entry that raised the level to Level::lasting_ids; later than every entry if none has.
+  [[nodiscard]] raft::Index lasting_from() const { return lasting_from_; }
+  /// From that level on: the broker's own retention has passed what has an earlier log time.
+  [[nodiscard]] std::uint64_t aged_before_ms() const { return now_.aged_before_ms; }
 
   // --- their events
   [[nodiscard]] const EventIndex& events() const { return events_; }
@@ -169,12 +174,15 @@ class Topics {
   };
   /// The log time of the entry that is being applied, and the leaps before it.
   void set_time(std::uint64_t time_ms, std::vector<TimeLeap> leaps = {}) {
-    time_ms_ = time_ms;
-    leaps_ = std::move(leaps);
+    now_.time_ms = time_ms;
+    now_.leaps = std::move(leaps);
   }
   void set_level(wire::Level level) { level_ = level; }
   /// This entry has raised the level to Level::expiry.
   void allow_expiry(raft::Index index) { rows_from_ = index; }
+  /// The same for Level::lasting_ids.
+  void let_ids_last(raft::Index index) { lasting_from_ = index; }
+  void age_before(std::uint64_t time_ms) { now_.aged_before_ms = std::max(now_.aged_before_ms, time_ms); }
   void close(TopicId topic);
   /// Requires a live topic.
   void expire(TopicId topic, When when) { static_cast<void>(remove(topic, Presence::expired, when)); }
@@ -199,6 +207,8 @@ class Topics {
   [[nodiscard]] bool follow_defaults(When when, std::size_t looks, const std::function<void(TopicId)>& forever_ended);
   /// A single event of this partition was removed.
   void note_hole(TopicId id);
+  /// Sets Topic::has_had_ttl.
+  void note_ttl(TopicId id);
   /// Compaction has removed the tombstone of a deleted key.
   void lose_tombstone(TopicId topic, Position position, raft::Index index);
   /// Sets Topic::usage_correction to what a survey has found that began at this entry.
@@ -241,6 +251,10 @@ class Topics {
   void save_rules(ImageWriter& image) const;
   [[nodiscard]] bool restore_rules(ImageReader& image);
 
+  /// Why change() would refuse these partitions, or this expiry, under these defaults.
+  [[nodiscard]] std::optional<wire::Refused> check_settings(const wire::TopicChange& asked,
+                                                            const Defaults& defaults) const;
+
  private:
   enum class Presence : std::uint8_t { live = 1, removed = 2, expired = 3 };
   /// How many topics have each property.
@@ -261,6 +275,12 @@ class Topics {
     raft::Index undated_to;
     Position undated_position;
   };
+  /// What ages are measured by.
+  struct Now {
+    std::uint64_t time_ms = 0;
+    std::vector<TimeLeap> leaps;
+    std::uint64_t aged_before_ms = 0;
+  };
   struct Saving {
     TopicId end;        ///< no topic had this number or a higher one when saving began
     TopicId next = {};  ///< the topics before this one have been written
@@ -274,7 +294,7 @@ class Topics {
                          wire::TopicWhat what, When when);
   void set_partitions(TopicId topic, std::uint16_t partitions);
   wire::TopicChanged remove(TopicId topic, Presence presence, When when);
-  [[nodiscard]] std::optional<wire::Refused> check_ends(const wire::TopicChange& asked) const;
+  [[nodiscard]] std::optional<wire::Refused> check_ends(const wire::TopicChange& asked, const Defaults& defaults) const;
   /// Adds a live row without settings.
   TopicId create(std::string_view name, raft::Index index);
   /// Call these before and after a change of when a topic expires or may be forgotten.
@@ -290,9 +310,9 @@ class Topics {
   /// Besides that, the only function that changes settings or presence, and with them what is counted over all topics.
   void amend(TopicId topic, const wire::TopicSettings& own, Presence presence, When when);
   void count_settings(const Topic& topic, std::uint64_t more);
-  /// Call this before the topic gets that setting.
-  void change_window(Topic& topic, wire::Setting dedup, When when) const;
-  /// Whether somebody has given it a `dedup` window, and the level lets that outlive retention.
+  /// Call this when the topic has got other settings than those of this rule.
+  void change_window(Topic& topic, const TopicRule& before, When when) const;
+  /// Whether its ids may last longer than retention keeps their events.
   [[nodiscard]] bool ids_outlive_events(const Topic& topic) const;
   /// Call these before and after a change of what a topic has lost.
   void unlist_losses(TopicId topic);
@@ -309,8 +329,8 @@ class Topics {
   BlockSet<Timed> expiring_;
   BlockSet<Timed> expired_;
   raft::Index rows_from_{kNumberLimit};
-  std::uint64_t time_ms_ = 0;
-  std::vector<TimeLeap> leaps_;
+  raft::Index lasting_from_{kNumberLimit};
+  Now now_;
   wire::Level level_ = wire::Level::first;
   std::vector<TopicId> touched_;
   EventIndex events_;

@@ -2,6 +2,7 @@
 // ids and events.
 #include <algorithm>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
 #include "values/partition_name.hpp"
 
@@ -18,6 +19,15 @@ std::uint64_t Topic::expire_ms() const {
   if (!settings.expire_ms || removed) { return 0; }
   const bool has_partitions = partitions > 1 || values::is_later_partition(name);
   return has_partitions || settings.dedup_ms.kind == wire::Setting::Kind::forever ? 0 : *settings.expire_ms;
+}
+
+/// Compaction ends the inheritance of retention. An age that it may still inherit makes claims last longer, not
+/// shorter.
+std::uint64_t Topic::claim_age_ms() const {
+  const bool is_compacted = settings.compact == true;
+  const wire::Setting age = is_compacted ? own_settings().age_ms : settings.age_ms;
+  const bool is_off = age.kind == wire::Setting::Kind::off || (is_compacted && age == wire::Setting{});
+  return is_off ? kNumberLimit : age.value;
 }
 
 std::optional<TopicId> Topics::find_as_of(raft::Index index, std::string_view name) const {
@@ -47,17 +57,18 @@ bool Topics::is_closed(std::string_view name) const {
 
 bool Topics::is_created_by_claim(std::string_view name) const {
   const wire::TopicSettings settings = defaults_.in_force(name, wire::TopicSettings{});
-  return settings.dedup_ms != wire::Setting{} || settings.expire_ms > 0U;
+  return settings.dedup_ms != wire::Setting{} || settings.expire_ms > 0U ||
+         (level_ >= wire::Level::lasting_ids && settings.age_ms != wire::Setting{});
 }
 
 /// A topic that had partitions or kept its ids before a pattern got `expire` does not expire, and can still be changed.
-std::optional<wire::Refused> Topics::check_ends(const wire::TopicChange& asked) const {
+std::optional<wire::Refused> Topics::check_ends(const wire::TopicChange& asked, const Defaults& defaults) const {
   using wire::RefusalKind;
   if (asked.is_of_pattern() || asked.action == wire::TopicAction::remove) { return std::nullopt; }
   if (asked.quota) { return wire::refusal(RefusalKind::malformed, "a quota is set for a pattern, not for a topic"); }
   const auto known = find_live(asked.topic);
   const Topic before = known ? rows_[*known] : Topic{};
-  const Topic after{.settings = defaults_.in_force(asked.topic, asked.applied_to(before.own_settings())),
+  const Topic after{.settings = defaults.in_force(asked.topic, asked.applied_to(before.own_settings())),
                     .partitions = std::max(before.partitions, asked.partitions)};
   if (before.closed && after.partitions > 1) {
     return wire::refusal(RefusalKind::conflict, "topic '" + asked.topic + "' is closed, and cannot get partitions");
@@ -76,7 +87,7 @@ TopicId Topics::create(std::string_view name, raft::Index index) {
   if (index >= rows_from_) {
     topic.created_at = index;
     topic.created_after = events_.last_position();
-    topic.since_ms = time_ms_;
+    topic.since_ms = now_.time_ms;
   }
   before_change(id);
   rows_.add(id, topic);
@@ -117,7 +128,7 @@ void Topics::note_use(TopicId id) {
   Topic& topic = rows_.change(id);
   unlist_end(id, topic);
   count_settings(topic, ~std::uint64_t{0});
-  topic.used_ms = time_ms_;
+  topic.used_ms = now_.time_ms;
   count_settings(topic, 1);
   list_end(id, topic);
   if (topic.removed) { rows_.shrink(id); }
@@ -163,9 +174,10 @@ std::optional<TopicId> Topics::find_forever(std::string_view name) const {
   return known && rows_[*known].settings.dedup_ms.kind == wire::Setting::Kind::forever ? known : std::nullopt;
 }
 
-/// The window that compaction sets by itself does not count.
+/// Below Level::lasting_ids, that needs a window that somebody has set. The one that compaction sets does not count.
 bool Topics::ids_outlive_events(const Topic& topic) const {
   const wire::Setting::Kind kind = topic.settings.dedup_ms.kind;
+  if (level_ >= wire::Level::lasting_ids && !is_internal(topic.name)) { return kind != wire::Setting::Kind::off; }
   if (kind == wire::Setting::Kind::forever) { return level_ >= wire::Level::dedup_rule; }
   if (level_ < wire::Level::outliving_ids || kind != wire::Setting::Kind::value) { return false; }
   wire::TopicSettings own = topic.own_settings();
@@ -174,13 +186,26 @@ bool Topics::ids_outlive_events(const Topic& topic) const {
 }
 
 /// What the old setting has let go stays forgotten. Everything else is now up to the new one.
-void Topics::change_window(Topic& topic, wire::Setting dedup, When when) const {
-  const TopicRule before = topic.rule();
-  if (dedup != before.dedup) { topic.dedup.ids_from_ms = before.ids_from(when.time_ms, leaps_); }
-  if (!TopicRule{.dedup = dedup}.has_window()) {
+void Topics::change_window(Topic& topic, const TopicRule& before, When when) const {
+  const TopicRule after = topic.rule();
+  const wire::Setting dedup = after.dedup;
+  const bool do_ids_last = level_ >= wire::Level::lasting_ids;
+  if (dedup != before.dedup) { topic.dedup.ids_from_ms = before.ids_from(when.time_ms, now_.leaps); }
+  const auto covers_keys = [do_ids_last](const TopicRule& rule) {
+    return rule.has_window() || (do_ids_last && rule.follows_events());
+  };
+  if (!covers_keys(after)) {
     topic.dedup.window_from = {};
-  } else if (!before.has_window() && level_ >= wire::Level::dedup_rule) {
+  } else if (!covers_keys(before) && level_ >= wire::Level::dedup_rule) {
     topic.dedup.window_from = when.index;
+  }
+  if (do_ids_last && before.follows_events() && after.has_window()) {
+    topic.dedup.window_from = std::max(before.window_from, std::min(lasting_from_, when.index));
+    topic.dedup.trimmed_to = topic.first_offset;
+    topic.dedup.trimmed_from_ms = before.loose_from(now_.time_ms, now_.leaps);
+  }
+  if (do_ids_last && before.follows_events() && (after.has_window() || after.claim_age_ms != before.claim_age_ms)) {
+    topic.dedup.claims_from_ms = before.claims_from(now_.time_ms, now_.leaps, now_.aged_before_ms);
   }
   if (dedup.kind != wire::Setting::Kind::forever) {
     topic.dedup.forever_from = {};
