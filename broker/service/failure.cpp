@@ -115,6 +115,10 @@ Failure unfit(std::string detail) {
   return retriable(FailureKind::unfit, std::move(detail), kAfterElectionMs);
 }
 
+Failure more_topics(std::string detail) {
+  return retriable(FailureKind::more_topics, std::move(detail), kAfterOverloadMs);
+}
+
 Failure older_members(std::string detail) {
   return retriable(FailureKind::older_members, std::move(detail), kAfterOperatorMs);
 }

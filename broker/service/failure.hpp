@@ -39,6 +39,7 @@ enum class FailureKind : std::uint8_t {
   expectation_failed,
   gap,
   epoch_changed,
+  offset_out_of_range,
   quota,
   quota_exceeded,  ///< of a pattern
   rate_limited,    ///< the principal publishes faster than its rate
@@ -52,6 +53,7 @@ enum class FailureKind : std::uint8_t {
   behind,
   unfit,
   bucket_unavailable,
+  more_topics,  ///< a group reads topics that a claim has not named
   older_members,
   /// The only kind after which a write may have been stored.
   outcome_unknown,
@@ -129,6 +131,7 @@ inline constexpr std::string_view kTokenErrorFact = "error";
 [[nodiscard]] Failure unfit(std::string detail);
 /// The request needs events that are only in the bucket, which does not give them now.
 [[nodiscard]] Failure bucket_unavailable(std::string detail);
+[[nodiscard]] Failure more_topics(std::string detail);
 /// The request needs a feature that some member does not know, because it runs an older release.
 [[nodiscard]] Failure older_members(std::string detail);
 

@@ -3,6 +3,7 @@
 // Thread-safe. Outlives all sessions; the node outlives it.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/any_io_executor.hpp>
 #include <boost/asio/awaitable.hpp>
 #include <chrono>
@@ -32,6 +33,8 @@ class Gateway {
 
   /// The lane for the writes of one net thread. There is no other way to Node::write.
   [[nodiscard]] std::shared_ptr<PublishLane> lane(boost::asio::any_io_executor net);
+  /// All lanes follow Backpressure::wants_frames from now on.
+  void set_backpressure(const Backpressure& backpressure) { wants_frames_ = backpressure.wants_frames; }
   /// Where the lanes of live subscribers hand over: behind the responses of the same turn.
   [[nodiscard]] const AfterTurn& after_turn() const { return after_turn_; }
 
@@ -79,7 +82,8 @@ class Gateway {
                             std::optional<raft::Index> read_at = std::nullopt);
   /// Node::counters, and those that the shell measures.
   boost::asio::awaitable<Counters> counters();
-  /// Takes no turn of the core strand.
+  /// Both take no turn of the core strand.
+  [[nodiscard]] Currency currency() const { return node_.currency(); }
   [[nodiscard]] StampClock::Reading stamps() const { return stamps_.read(); }
   /// For those who watch the consensus.
   [[nodiscard]] watch::View& consensus() { return consensus_; }
@@ -111,6 +115,7 @@ class Gateway {
   watch::View consensus_;
   const TurnTimes* turns_;
   AfterTurn after_turn_;
+  std::atomic<bool> wants_frames_ = false;
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
 };
 

@@ -55,7 +55,10 @@ class Service {
   /// the process leaves for clients. Any thread.
   std::uint64_t fit_memory(std::uint64_t in_use, std::uint64_t allowed);
   /// From Node::backpressure(). Any thread.
-  void set_backpressure(const Backpressure& backpressure) { state_->throttle.set(backpressure, SteadyClock::now()); }
+  void set_backpressure(const Backpressure& backpressure) {
+    state_->throttle.set(backpressure, SteadyClock::now());
+    state_->gateway.set_backpressure(backpressure);
+  }
   /// From Node::staleness(). Live subscribers of a stale node go to the members that are `ready`. One thread.
   void set_staleness(Staleness staleness, const Destinations& ready);
   [[nodiscard]] Staleness staleness() const { return staleness_; }

@@ -1,6 +1,7 @@
 #include "broker/watch/view.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <utility>
@@ -17,9 +18,19 @@ std::uint64_t wall_us() {
   return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(since_epoch).count());
 }
 
+/// No two measurements give the same. So one is kept until the wall clock is set, or a reader that resumes from the
+/// time of an event could miss that event.
 std::uint64_t wall_offset_us() {
+  constexpr std::uint64_t kToleranceUs = 1000;
+  static std::atomic<std::uint64_t> kept = 0;
+  const std::uint64_t before = SystemClock().steady_us();
   const std::uint64_t wall = wall_us();
-  return wall - std::min(wall, SystemClock().steady_us());
+  const std::uint64_t least = wall - std::min(wall, SystemClock().steady_us());
+  const std::uint64_t most = wall - std::min(wall, before);
+  const std::uint64_t known = kept;
+  if (known + kToleranceUs >= least && known <= most + kToleranceUs) { return known; }
+  kept = least;
+  return least;
 }
 
 // Numbers begin at the time of the start in microseconds. A node adds far fewer than a million events a second, so they

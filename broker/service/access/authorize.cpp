@@ -118,7 +118,7 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
       return decision;
     }
     for (const wire::Expectation& expected : part.expectations) {
-      if (expected.topic == kIncarnationName) { continue; }
+      if (expected.topic == kIncarnationName || expected.topic == kLastRemovalName) { continue; }
       if (auto decision = authorize_publisher(caller, expected.topic); !decision) { return decision; }
     }
     for (const wire::GroupPosition& commit : part.commits) {

@@ -15,6 +15,17 @@ bool is_over(std::uint64_t expires_ms, std::uint64_t now_ms) {
   return expires_ms != 0 && (expires_ms <= now_ms || now_ms == 0);
 }
 
+Caller identity_of(const std::string& name, const Token& token) {
+  Identity owner{.name = name,
+                 .digest = token.digest,
+                 .grants = token.grants,
+                 .expires_ms = token.expires_ms,
+                 .in_url = token.in_url,
+                 .rate = token.rate};
+  owner.own_source = own_source_of(owner);
+  return std::make_shared<const Identity>(std::move(owner));
+}
+
 }  // namespace
 
 Credentials::Credentials(const std::optional<AdminToken>& admin, JwtRules jwt)
@@ -62,14 +73,17 @@ Caller Credentials::owner_of(std::string_view token, std::uint64_t now_ms) const
   if (!name) { return nullptr; }
   if (admin_ && is_admins) { return admin_; }
   if (!is_known || !is_own || is_over(found->second.expires_ms, now_ms)) { return nullptr; }
-  Identity owner{.name = found->first,
-                 .digest = digest,
-                 .grants = found->second.grants,
-                 .expires_ms = found->second.expires_ms,
-                 .in_url = found->second.in_url,
-                 .rate = found->second.rate};
-  owner.own_source = own_source_of(owner);
-  return std::make_shared<const Identity>(std::move(owner));
+  return identity_of(found->first, found->second);
+}
+
+Caller Credentials::changed(const Caller& caller) const {
+  if (caller == nullptr || caller == admin_ || caller->is_signed) { return nullptr; }
+  const auto found = table_->find(caller->name);
+  if (found == table_->end() || found->second.digest != caller->digest) { return nullptr; }
+  const Token& token = found->second;
+  const bool is_same = token.grants == caller->grants && token.expires_ms == caller->expires_ms &&
+                       token.in_url == caller->in_url && token.rate == caller->rate;
+  return is_same ? nullptr : identity_of(found->first, token);
 }
 
 Failure Credentials::refusal_of(std::string_view token, std::uint64_t now_ms) const {

@@ -54,6 +54,8 @@ class Credentials {
   [[nodiscard]] Caller owner_of(std::string_view token, std::uint64_t now_ms) const;
   /// Why owner_of() finds nobody. `token` is empty if none was sent. Transient if its key may yet be fetched.
   [[nodiscard]] Failure refusal_of(std::string_view token, std::uint64_t now_ms) const;
+  /// The caller as their stored token is now; null unless its settings have changed.
+  [[nodiscard]] Caller changed(const Caller& caller) const;
   /// Whether the caller still has the rights with which they came.
   [[nodiscard]] bool admits(const Caller& caller, std::uint64_t now_ms) const;
   /// Why not.

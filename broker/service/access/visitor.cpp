@@ -46,6 +46,11 @@ bool Visitor::sign_in(std::string_view token) {
 
 void Visitor::admit(Caller caller) {
   admitted_ = true;
+  came_in_url_ = has_lost_rights_ = false;
+  follow(std::move(caller));
+}
+
+void Visitor::follow(Caller caller) {
   version_ = credentials_->version();
   if (caller || caller_) {
     look_at_ = end_of(caller);
@@ -54,15 +59,26 @@ void Visitor::admit(Caller caller) {
 }
 
 void Visitor::look_again() {
-  admit(caller_);
-  admitted_ = credentials_->admits(caller_, wall_clock_ms());
+  const Caller changed = credentials_->changed(caller_);
+  const auto is_kept = [&changed](const wire::Grant& grant) { return allows(changed, grant.verb, grant.pattern); };
+  const bool loses_rights = changed && !std::ranges::all_of(caller_->grants, is_kept);
+  follow(changed ? changed : caller_);
+  has_lost_rights_ = has_lost_rights_ || loses_rights;
+  admitted_ = is_token_valid() && (!loses_rights || (requirement_ && requirement_(caller_).has_value()));
   has_lapsed_ = !admitted_;
+}
+
+bool Visitor::is_token_valid() const {
+  const bool is_misplaced = came_in_url_ && caller_ && !caller_->is_signed && !caller_->in_url;
+  return !is_misplaced && credentials_->admits(caller_, wall_clock_ms());
 }
 
 Failure Visitor::refusal() const {
   // A proxy's connection may have served another client before, whose token is none of this one's business.
   if (!has_lapsed_ || !caller_) { return unauthenticated(); }
-  return credentials_->lapse_of(*caller_, wall_clock_ms());
+  if (!has_lost_rights_ || !is_token_valid()) { return credentials_->lapse_of(*caller_, wall_clock_ms()); }
+  Decision allowed = requirement_ ? requirement_(caller_) : Decision{};
+  return allowed ? behind("the token's rights have changed meanwhile; try again") : std::move(allowed.error());
 }
 
 }  // namespace weir::broker

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/features/groups/consumer_groups.hpp"
+#include "broker/core/state/tables/groups/group.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -29,7 +30,10 @@ struct Claim {
 
   [[nodiscard]] const std::shared_ptr<NetThread>& thread() const { return claimant.session->thread(); }
   [[nodiscard]] const std::string& group() const { return asked.begin.group; }
-  [[nodiscard]] bool has_left() const { return claimant.is_gone() || !claimant.session->visitor().is_admitted(); }
+  [[nodiscard]] bool has_lost_right() const { return !authorize(claimant.session->caller(), asked.begin); }
+  [[nodiscard]] bool has_left() const {
+    return claimant.is_gone() || !claimant.session->visitor().is_admitted() || has_lost_right();
+  }
   [[nodiscard]] bool is_abandoned() const { return has_left() || thread()->draining(); }
   [[nodiscard]] wire::GroupChange want(wire::Want sizes) const {
     return {
@@ -39,12 +43,24 @@ struct Claim {
     claimant.session->write_for_claim(std::move(change), {.timeout_ms = asked.timeout_ms},
                                       [](const wire::Outcome& /*outcome*/) {});
   }
+  void give_back(std::uint64_t lease) const {
+    write_unanswered(
+        {.group = group(), .action = wire::GroupAction::nack, .lease = lease, .delivered = wire::Delivered::uncounted});
+  }
 };
 
 [[nodiscard]] bool fits_claim(const std::optional<GroupInfo>& group, const wire::GroupChange& begin) {
-  if (!group || group->patterns != begin.patterns) { return false; }
+  if (!group || !std::ranges::is_permutation(group->patterns, begin.patterns)) { return false; }
   return !begin.order ||
          (begin.order->by == group->order.by && (begin.order->lanes == 0 || begin.order->lanes == group->order.lanes));
+}
+
+/// A worker that names too few topics is of the release before, and waits to be replaced.
+[[nodiscard]] Decision check_named(const wire::GroupChange& begin, const std::vector<std::string>& of_group) {
+  const std::string unnamed = begin.patterns.empty() ? "" : uncovered_patterns(of_group, begin.patterns);
+  if (unnamed.empty()) { return {}; }
+  return std::unexpected(more_topics("group '" + begin.group + "' also reads " + unnamed +
+                                     ", which this claim does not name; nothing is leased until it does"));
 }
 
 /// Applies everything committed before it takes the group for missing or for another one.
@@ -55,6 +71,9 @@ asio::awaitable<Decision> create_group(const Claim& claim) {
   if (!passed) { co_return passed; }
   found = co_await claim.thread()->gateway().call(&ConsumerGroups::group, claim.group(), GroupDetail::settings);
   if (fits_claim(found, claim.asked.begin)) { co_return Decision{}; }
+  if (found && uncovered_patterns(claim.asked.begin.patterns, found->patterns).empty()) {
+    if (Decision named = check_named(claim.asked.begin, found->patterns); !named) { co_return named; }
+  }
   const WriteOptions options{.timeout_ms = claim.asked.timeout_ms};
   const Written created =
       co_await result_of(*claim.claimant.session, &ClientSession::write, claim.asked.begin, options);
@@ -88,7 +107,12 @@ asio::awaitable<wire::Outcome> send_want(const Claim& claim) {
 }
 
 asio::awaitable<Claimed> read_claimed(const Claim& claim, wire::GroupChanged lease) {
-  LeaseRead asked{.group = claim.group(), .events = *std::move(lease.handed_out), .timeout_ms = claim.asked.timeout_ms};
+  // The group may have got more topics while the want waited.
+  if (Decision named = check_named(claim.asked.begin, lease.handed_out->patterns); !named) {
+    claim.give_back(lease.lease);
+    co_return std::unexpected(std::move(named.error()));
+  }
+  LeaseRead asked{.group = claim.group(), .events = *lease.handed_out, .timeout_ms = claim.asked.timeout_ms};
   for (const wire::GroupPart& part : asked.events.parts) { asked.events_max += part.count; }
   asked.events_max = std::max<std::size_t>(asked.events_max, lease.deliveries > 0 ? 1 : claim.asked.events_max);
   auto range = co_await read_lease(claim.thread(), std::move(asked));
@@ -100,12 +124,7 @@ asio::awaitable<Claimed> read_claimed(const Claim& claim, wire::GroupChanged lea
   // A client with a claim id may have got this lease by now, through another connection. One that still waits
   // here has not, and an outage of the bucket must not use up the deliveries of its events.
   const bool lacks_bucket = !range && range.error().kind == FailureKind::bucket_unavailable && !claim.has_left();
-  if (claim.asked.claim_id == 0 || lacks_bucket) {
-    claim.write_unanswered({.group = claim.group(),
-                            .action = wire::GroupAction::nack,
-                            .lease = lease.lease,
-                            .delivered = wire::Delivered::uncounted});
-  }
+  if (claim.asked.claim_id == 0 || lacks_bucket || claim.has_lost_right()) { claim.give_back(lease.lease); }
   if (!range) { co_return std::unexpected(std::move(range.error())); }
   co_return std::nullopt;
 }

@@ -80,7 +80,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
 
 /// Counts those that are selected.
 [[nodiscard]] raft::Bytes copies_of(const Letters& letters, const ReplayRequest& asked, const GroupInfo& group,
-                                    Replayed& result) {
+                                    std::optional<Offset> last_removal, Replayed& result) {
   const Selector of_group = selector_of(group);
   const std::string topic = replay_topic(group.name);
   wire::PublishBuilder builder;
@@ -95,7 +95,24 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
     builder.add(copy);
   }
   result.matched = builder.event_count();
+  if (last_removal) { builder.expect(kLastRemovalName, *last_removal); }
   return builder.finish().value_or(raft::Bytes{});
+}
+
+/// How many of the copies a replay would skip.
+boost::asio::awaitable<std::expected<std::uint32_t, Failure>> count_replayed(std::shared_ptr<NetThread> thread,
+                                                                             raft::Bytes copies) {
+  const auto events = wire::PublishView::verify(std::move(copies));
+  if (!events) { co_return std::unexpected(too_large(events.error().text)); }
+  std::uint32_t count = 0;
+  for (std::uint32_t ordinal = 0; ordinal < events->event_count(); ++ordinal) {
+    wire::IdClaim id{
+        .topic = std::string(events->topic(ordinal)), .source = {}, .id = std::string(events->id(ordinal))};
+    const auto found = co_await thread->gateway().call(&Node::find_id, std::move(id));
+    if (!found) { co_return std::unexpected(failure_of(found.error())); }
+    count += found->has_value() ? 1U : 0U;
+  }
+  co_return count;
 }
 
 }  // namespace
@@ -113,10 +130,17 @@ boost::asio::awaitable<std::expected<Replayed, Failure>> replay_letters(std::sha
     co_return std::unexpected(Failure{.kind = FailureKind::conflict,
                                       .detail = "group '" + asked.group + "' has no dead-letter topic to replay"});
   }
+  const auto last_removal = co_await thread->gateway().call(&ConsumerGroups::last_removal);
   const auto letters = co_await read_letters(thread, asked, result);
   if (!letters) { co_return std::unexpected(letters.error()); }
-  raft::Bytes copies = copies_of(*letters, asked, *group, result);
-  if (asked.is_dry_run || result.matched == 0) { co_return result; }
+  raft::Bytes copies = copies_of(*letters, asked, *group, last_removal, result);
+  if (result.matched == 0) { co_return result; }
+  if (asked.is_dry_run) {
+    const auto duplicates = co_await count_replayed(thread, std::move(copies));
+    if (!duplicates) { co_return std::unexpected(duplicates.error()); }
+    result.duplicates = *duplicates;
+    co_return result;
+  }
   const WriteOptions options{.timeout_ms = asked.timeout_ms};
   const Written written = co_await result_of(*session, &ClientSession::write, std::move(copies), options);
   if (!written) { co_return std::unexpected(written.error()); }

@@ -72,6 +72,8 @@ void add_counters(MetricsText& out, const Counters& counters) {
   counter("weir_events_stored_total", "Events applied. Every node counts the same ones.", counters.events_stored);
   counter("weir_events_duplicate_total", "Events recognised as stored before. Every node counts the same ones.",
           counters.events_duplicate);
+  counter("weir_log_framed_bytes_total", "Payload that was compressed before the log. Every node counts the same.",
+          counters.disk.framed_bytes);
   counter("weir_requests_refused_total", "Publish requests refused.", counters.requests_refused);
   counter("weir_entries_applied_total", "Log entries applied. Every node counts the same ones.",
           counters.entries_applied);

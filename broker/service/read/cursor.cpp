@@ -9,6 +9,7 @@ namespace {
 
 /// A date is written in the letters from `a`, which is 0, to `z`.
 constexpr std::uint64_t kDateBase = 26;
+constexpr std::string_view kToldPrefix = "~r";
 
 void append_known_losses(std::string& out, wire::KnownLosses known) {
   out += '~';
@@ -49,6 +50,7 @@ void append_cursor(std::string& out, std::string_view epoch, Position position, 
   }
   out += std::to_string(position.value);
   if (position < context.known_losses.to) { append_known_losses(out, context.known_losses); }
+  if (context.has_told_at(position)) { out.append(kToldPrefix).append(std::to_string(context.told.number)); }
 }
 
 std::string format_cursor(std::string_view epoch, Position position, const CursorContext& context) {
@@ -80,6 +82,11 @@ std::optional<Cursor> parse_cursor(std::string_view text) {
     cursor.context.baseline = {.position = Position{*baseline}, .is_state = is_state};
     text = text.substr(line + 1);
   }
+  if (const auto prefix = text.find(kToldPrefix); prefix != std::string_view::npos) {
+    cursor.context.told.number = parse_unsigned(text.substr(prefix + kToldPrefix.size())).value_or(0);
+    if (cursor.context.told.number == 0) { return std::nullopt; }
+    text = text.substr(0, prefix);
+  }
   if (const auto tilde = text.find('~'); tilde != std::string_view::npos) {
     const auto known = parse_known_losses(text.substr(tilde + 1));
     if (!known) { return std::nullopt; }
@@ -89,6 +96,7 @@ std::optional<Cursor> parse_cursor(std::string_view text) {
   const auto position = parse_unsigned(text);
   if (!position) { return std::nullopt; }
   cursor.position = Position{*position};
+  if (cursor.context.told.number != 0) { cursor.context.told.at = cursor.position; }
   if (cursor.position >= cursor.context.baseline.position) { cursor.context.baseline = {}; }
   if (cursor.position >= cursor.context.known_losses.to) { cursor.context.known_losses = {}; }
   return cursor;
@@ -98,7 +106,8 @@ FromCursor from_cursor(const Cursor& cursor) {
   return {.epoch = cursor.epoch,
           .position = cursor.position,
           .known_losses = cursor.context.known_losses,
-          .baseline = cursor.context.baseline};
+          .baseline = cursor.context.baseline,
+          .told = cursor.context.told.number};
 }
 
 }  // namespace weir::broker

@@ -1,5 +1,5 @@
 // Cursors as clients see them: `<epoch>.<position>` (docs/api.md). A cursor can carry more than a position:
-// `<epoch>.<baseline>_<position>~<known losses>-<events left>`. Pure: no thread rule.
+// `<epoch>.<baseline>_<position>~<known losses>~r<removals told>-<events left>`. Pure: no thread rule.
 //
 // Released clients take cursors apart, which limits what can be added (docs/design/reading.md#losses-in-a-cursor).
 #pragma once
@@ -18,10 +18,12 @@ namespace weir::broker {
 struct CursorContext {
   Baseline baseline = {};               ///< `9_`, or `s9_` for a read of the state
   wire::KnownLosses known_losses = {};  ///< `~8cd`: the position, then the entry in base 26, unless they are undated
+  RetractionMark told = {};             ///< `~r7`: its number, until the position has passed it
 
+  [[nodiscard]] bool has_told_at(Position position) const { return told.number != 0 && position <= told.at; }
   /// Whether a cursor at this position has any of it.
   [[nodiscard]] bool matters_at(Position position) const {
-    return position < baseline.position || position < known_losses.to;
+    return position < baseline.position || position < known_losses.to || has_told_at(position);
   }
   friend bool operator==(const CursorContext&, const CursorContext&) = default;
 };

@@ -72,6 +72,7 @@ Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
       single_(!plan_.is_backward() && plan_.single_topic() &&
               (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
       has_holes_(baseline_.is_state) {
+  if (plan_.removals == Removals::followed) { state_.told = start.told; }
   if (!has_resumed_) {
     wanted_after_ = lifecycle_.created_after;
   } else if (plan_.ends_with_topic() && lifecycle_.is_known && !lifecycle_.is_live) {
@@ -97,11 +98,13 @@ Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
 CursorContext Delivery::context() const {
   // Without their date, known losses would hide later ones.
   const bool is_dated = known_losses_.as_of != raft::Index{};
-  return {.baseline = baseline_, .known_losses = is_dated ? known_losses_ : wire::KnownLosses{}};
+  return {.baseline = baseline_,
+          .known_losses = is_dated ? known_losses_ : wire::KnownLosses{},
+          .told = state_.told.value_or(RetractionMark{})};
 }
 
 CursorContext Delivery::context_behind_gap() const {
-  return {.baseline = baseline_, .known_losses = known_losses_};
+  return {.baseline = baseline_, .known_losses = known_losses_, .told = state_.told.value_or(RetractionMark{})};
 }
 
 std::optional<std::uint64_t> Delivery::left() const {
@@ -161,7 +164,8 @@ std::optional<Gap> Delivery::gap_below(const ReadBatch& batch) const {
 
 std::optional<Gap> Delivery::pass_removed(const RemovedRange& removed) {
   if (removed.last.is_forgotten && removed.to <= wanted_after_) { return std::nullopt; }
-  const bool lost_oldest = single_ && !removed.last.is_forgotten && removed.last.cause != LossCause::compaction;
+  const bool lost_oldest = single_ && !removed.last.is_forgotten && removed.last.cause != LossCause::compaction &&
+                           removed.last.cause != LossCause::removals;
   if (lost_oldest && next_is_known_) {
     const Offset first = removed.last.first_offset;
     if (first <= next_offset_) { return std::nullopt; }
@@ -192,6 +196,15 @@ bool Delivery::follow_lifecycle(const ReadBatch& batch, std::span<const ReadEven
   if (is_forgotten) { reset_offsets(); }
   // A read takes several turns, so its events may be from both sides of the removal.
   return events.empty() && !had_stale_floor;
+}
+
+void Delivery::take_retractions(const ReadBatch& batch, Step& step) {
+  if (batch.is_removal_recorded) { removal_.reset(); }
+  for (const Retraction& retraction : batch.retractions) {
+    state_.told = retraction.mark;
+    step.notices.push_back({.what = retraction, .after = position(), .context = context()});
+  }
+  state_.told = batch.next.told;
 }
 
 void Delivery::reset_offsets() {
@@ -236,6 +249,8 @@ void Delivery::pass_to(Position position, Position last_match) {
     // Unless the filter has rejected it, the client has got it or is about to.
     if (last_match <= position) { filtered_to_ = std::max(filtered_to_, last_match); }
   }
+  // An old cursor gets a gap once the records behind it are dropped, even if none of them concerned its reader.
+  if (state_.told) { filtered_to_ = std::max(filtered_to_, position); }
   state_.after = std::max(state_.after, position);
   position_ = std::max(position_, position);
 }
@@ -249,6 +264,7 @@ bool Delivery::take_renewal() {
 Step Delivery::advance(const ReadBatch& batch, const Offer& offer, std::uint64_t now_ms) {
   Step step;
   if (!follow_lifecycle(batch, offer.events)) { return step; }
+  if (state_.told) { take_retractions(batch, step); }
   step.gap = gap_below(batch);
   if (step.gap) { return step; }
   has_holes_ = has_holes_ || batch.has_holes;

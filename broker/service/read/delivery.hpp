@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/reading/live_router.hpp"
@@ -31,7 +32,14 @@ struct Gap {
   CursorContext context = {};
 };
 
-/// What to deliver from one batch, in this order: the removal, the gap, the events, the end.
+/// The record of a removal, with the cursor that continues behind it.
+struct RetractionNotice {
+  Retraction what;
+  std::optional<Position> after;  ///< as Delivery::position
+  CursorContext context;
+};
+
+/// What to deliver from one batch, in this order: the notices, the removal, the gap, the events, the end.
 struct Step {
   std::optional<Gap> gap;
   std::span<const ReadEvent> events;
@@ -43,6 +51,7 @@ struct Step {
   std::optional<LossCause> removal = {};
   bool renews_cursor = false;  ///< the client should get `caught-up` even if it has had one since it last lagged
   bool needs_credit = false;   ///< the next event is wanted, but exceeds the credit. It will be read again
+  std::vector<RetractionNotice> notices = {};
 };
 
 class Delivery {
@@ -89,7 +98,8 @@ class Delivery {
   [[nodiscard]] bool may_be_pushed() const { return plan_.mode == Mode::stream && !plan_.has_until(); }
   /// Moves a live reader to a position up to which it wants nothing. `last_match`: as LiveRouter's.
   void pass_to(Position position, Position last_match);
-  /// Whether the filter has passed over events behind the client's cursor. If so, the caller sends it a new one.
+  /// Whether the filter has passed over events behind the client's cursor or, if it follows removals, the log has. If
+  /// so, the caller sends it a new one.
   [[nodiscard]] bool take_renewal();
 
  private:
@@ -104,6 +114,7 @@ class Delivery {
   [[nodiscard]] Step advance(const ReadBatch& batch, const Offer& offer, std::uint64_t now_ms);
   /// Notes what has become of the single topic. False: the batch is void, and has to be read again.
   bool follow_lifecycle(const ReadBatch& batch, std::span<const ReadEvent> events);
+  void take_retractions(const ReadBatch& batch, Step& step);
   /// Drops all that was known of the offsets of a topic that is forgotten.
   void reset_offsets();
   /// Sets Step::renews_cursor.

@@ -14,7 +14,8 @@ Decision check_cursor(const Cursor& cursor, const Lineage& lineage) {
   if (cursor.epoch == lineage.epoch) { return {}; }
   const auto ancestor = std::ranges::find(lineage.ancestors, cursor.epoch, &wire::Ancestor::epoch);
   const bool is_ancestor = ancestor != lineage.ancestors.end();
-  const auto& [baseline, known] = cursor.context;
+  const Baseline& baseline = cursor.context.baseline;
+  const wire::KnownLosses& known = cursor.context.known_losses;
   // Dated losses are forgotten (adopt_cursor), so they need not hold.
   const Position known_to = known.as_of == raft::Index{} ? known.to : Position{};
   if (is_ancestor && std::max({cursor.position, known_to, baseline.position}) <= ancestor->position) { return {}; }
@@ -33,6 +34,7 @@ Decision adopt_cursor(FromCursor& from, const Lineage& lineage) {
   from.epoch = lineage.epoch;
   // The indexes of the entries that a restore has lost are used again, for other removals.
   if (from.known_losses.as_of != raft::Index{}) { from.known_losses = {}; }
+  from.told = 0;  // so are the numbers of their records
   return holds;
 }
 

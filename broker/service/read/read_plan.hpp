@@ -22,7 +22,8 @@ namespace weir::broker {
 /// A pull returns one page of existing events. A long poll waits for the first event. A stream continues with new
 /// events. A replay returns all events that exist when it is requested, however many.
 enum class Mode : std::uint8_t { pull = 1, long_poll = 2, stream = 3, replay = 4 };
-enum class Consistency : std::uint8_t { committed = 1, linear = 2 };
+/// `stale`: what this node has, without any barrier. A protocol that asks for it marks its response.
+enum class Consistency : std::uint8_t { committed = 1, linear = 2, stale = 3 };
 /// What a page of a topic that does not exist is.
 enum class Missing : std::uint8_t { error = 1, empty = 2 };
 
@@ -51,7 +52,8 @@ struct ReadScope {
   Missing missing = Missing::error;
   /// Backward, it is a pull that begins at `until`, or without one at the end of the log.
   Direction direction = Direction::forward;
-  bool implies_until_last = false;  ///< for a single topic, besides any other `until`
+  bool implies_until_last = false;        ///< for a single topic, besides any other `until`
+  Removals removals = Removals::ignored;  ///< only a stream follows them
 
   [[nodiscard]] bool is_backward() const { return direction == Direction::backward; }
   /// Whether `until` is an offset, a cursor or a time.
@@ -79,6 +81,7 @@ inline constexpr std::size_t kPatternsMax = 64;
 /// The most terms of a filter. Each takes a row in the router, and a reader tests each header on all that it passes.
 inline constexpr std::size_t kFilterKeysMax = 64;
 inline constexpr std::size_t kFilterHeadersMax = 16;
+inline constexpr std::size_t kFilterSourcesMax = 64;
 /// The most events for `key=K&from=-N`. The search holds the position of each.
 inline constexpr std::uint64_t kLastOfKeyMax = 100'000;
 

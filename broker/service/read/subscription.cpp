@@ -9,6 +9,7 @@
 #include "broker/service/read/count_back.hpp"
 #include "broker/service/read/lineage.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/partition_name.hpp"
 
 namespace weir::broker {
 
@@ -20,11 +21,15 @@ namespace {
 /// many reads suffice.
 constexpr std::size_t kUnwatchedSearchReadsMax = 256;
 
-/// Waits until this node has applied what min_position and consistency=linear require.
+/// Waits until this node has applied what the consistency and min_position require. A stream says by itself when
+/// it is stale.
 asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<NetThread> thread, ReadPlan plan) {
   if (plan.consistency == Consistency::linear) {
     auto passed = co_await pass_barrier(thread, plan.timeout_ms);
     if (!passed) { co_return std::unexpected(std::move(passed.error())); }
+  } else if (plan.consistency == Consistency::committed && plan.mode != Mode::stream) {
+    auto current = co_await require_current(thread, plan.timeout_ms);
+    if (!current) { co_return std::unexpected(std::move(current.error())); }
   }
   if (!plan.min_position) { co_return std::expected<void, Failure>{}; }
   const std::uint32_t patience = std::max<std::uint32_t>(plan.wait_ms, 1);
@@ -71,6 +76,21 @@ bool is_time_in_offsets(const std::expected<ReadStart, StartError>& start, const
   return start && plan.single_topic() && !check_offsets(plan, start->next_offset);
 }
 
+/// True if the read starts behind the next offset of a partition that exists, or will exist with its topic.
+bool is_past_end(const std::expected<ReadStart, StartError>& start, const ReadPlan& plan) {
+  const auto* from = std::get_if<FromOffset>(&plan.from);
+  return start && from != nullptr && from->offset > start->next_offset &&
+         values::split_partition(*plan.single_topic()).number < start->partitions;
+}
+
+Failure past_end(Offset offset, Offset next) {
+  return Failure{.kind = FailureKind::offset_out_of_range,
+                 .detail = "offset " + std::to_string(offset.value) + " is beyond the topic's next offset, " +
+                           std::to_string(next.value) + "; if you have read so far, a restore has lost those events"}
+      .with("offset", offset.value)
+      .with("next", next.value);
+}
+
 /// An offset without a partition is one of the first.
 bool counts_in_first_partition(const ReadPlan& plan) {
   const bool has_offset = std::holds_alternative<FromOffset>(plan.from) || std::holds_alternative<Offset>(plan.until);
@@ -86,13 +106,19 @@ asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_
   co_return start;
 }
 
-/// A node that is ahead may have issued the cursor or created the topic. So this node applies everything committed
-/// before it rejects either.
+/// A node that is ahead may have issued the cursor or the offset, or created the topic. So this node applies everything
+/// committed before it rejects any of them.
 asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<NetThread> thread, ReadPlan plan,
                                                               std::string epoch) {
   auto start = co_await look_up_start(thread, plan);
-  if (is_beyond(start, plan) || counts_from_beyond(start, plan) || is_missing(start, plan) ||
-      is_time_in_offsets(start, plan) || (start && start->may_be_stale_offset)) {
+  const bool is_in_doubt = is_beyond(start, plan) || counts_from_beyond(start, plan) || is_missing(start, plan) ||
+                           is_time_in_offsets(start, plan) || is_past_end(start, plan);
+  if (plan.consistency == Consistency::stale) {
+    if (is_beyond(start, plan)) {
+      co_return std::unexpected(behind("this node is stale, and has not reached the cursor; ask another node"));
+    }
+    if (start) { start->may_be_stale_offset = false; }
+  } else if (is_in_doubt) {
     auto passed = co_await pass_barrier(thread, plan.timeout_ms);
     if (!passed) { co_return std::unexpected(std::move(passed.error())); }
     start = co_await thread->gateway().call(&Node::start_read, *plan.selector, plan.from);
@@ -102,6 +128,11 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
   }
   if (is_time_in_offsets(start, plan)) {
     co_return std::unexpected(bad_request(check_offsets(plan, start->next_offset).error()));
+  }
+  const bool is_not_found = is_missing(start, plan) && plan.missing == Missing::error;
+  if (plan.consistency != Consistency::stale && is_past_end(start, plan) && !start->may_be_stale_offset &&
+      !is_not_found) {
+    co_return std::unexpected(past_end(std::get<FromOffset>(plan.from).offset, start->next_offset));
   }
   if (start) { co_return *start; }
   co_return std::unexpected(failure_of(start.error()));
@@ -125,9 +156,11 @@ asio::awaitable<std::expected<ReadStart, Failure>> finish_search(std::shared_ptr
 
 /// A linear read, so that a node that lags behind does not return events that the group has finished.
 asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<NetThread> thread, std::string name,
-                                                               std::uint32_t timeout_ms, std::string epoch) {
-  auto passed = co_await pass_barrier(thread, timeout_ms);
-  if (!passed) { co_return std::unexpected(std::move(passed.error())); }
+                                                               ReadPlan plan, std::string epoch) {
+  if (plan.consistency != Consistency::stale) {
+    auto passed = co_await pass_barrier(thread, plan.timeout_ms);
+    if (!passed) { co_return std::unexpected(std::move(passed.error())); }
+  }
   const auto group = co_await thread->gateway().call(&ConsumerGroups::group, name, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(name)); }
   co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
@@ -175,7 +208,7 @@ asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<C
     co_return std::unexpected(std::move(adopted.error()));
   }
   if (const auto* group = std::get_if<FromGroup>(&plan.from)) {
-    auto cursor = co_await find_group(thread, group->name, plan.timeout_ms, status->epoch);
+    auto cursor = co_await find_group(thread, group->name, plan, status->epoch);
     if (!cursor) { co_return std::unexpected(std::move(cursor.error())); }
     plan.from = *std::move(cursor);
   }
@@ -313,7 +346,8 @@ Gateway::Watch Subscription::watch(std::move_only_function<void()> wake) {
 
 bool Subscription::join(LiveRouter::Member& member) {
   const ReadScope& plan = delivery_.plan();
-  if (!thread_->live().router().join(member, plan.selector, delivery_.state().after, read_at_, plan.filter)) {
+  if (!thread_->live().router().join(member, plan.selector, delivery_.state().after, read_at_, plan.filter,
+                                     plan.removals)) {
     return false;
   }
   thread_->metrics().live_subscriptions.fetch_add(1, std::memory_order_relaxed);

@@ -1,5 +1,6 @@
 #include "broker/service/session/barrier.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -37,6 +38,29 @@ boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(std::s
   co_return std::unexpected(behind(status.name + " has just started and is applying its log, at entry " +
                                    std::to_string(status.applied_index.value) + " of " +
                                    std::to_string(status.last_index.value) + "; retry, or ask another node"));
+}
+
+boost::asio::awaitable<std::expected<void, Failure>> require_current(std::shared_ptr<NetThread> thread,
+                                                                     std::uint32_t timeout_ms) {
+  /// A node that has just found its leader again counts as stale until its next probe.
+  constexpr std::uint32_t kReturnWaitMs = 1000;
+  Currency currency = thread->gateway().currency();
+  if (currency == Currency::behind) { currency = co_await thread->gateway().call(&Node::await_current, timeout_ms); }
+  if (currency == Currency::current) { co_return std::expected<void, Failure>{}; }
+  const auto status = co_await thread->status();
+  if (currency == Currency::behind) {
+    co_return std::unexpected(
+        behind(status->name + " has not applied all writes that it has acknowledged; retry, or ask another node"));
+  }
+  if (status->leader) {
+    const bool confirmed = co_await thread->gateway().call(&Node::barrier, std::min(timeout_ms, kReturnWaitMs));
+    if (confirmed) { co_return std::expected<void, Failure>{}; }
+  }
+  Failure failure = behind(status->name + " is stale, and may lack the events of the last " +
+                           std::to_string(status->contact.lag_ms / 1000) +
+                           " s; ask another node, or accept its data with consistency=stale (--stale)");
+  failure.reason = values::Reason::stale_member;
+  co_return std::unexpected(std::move(failure));
 }
 
 }  // namespace weir::broker

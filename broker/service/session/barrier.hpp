@@ -1,5 +1,5 @@
-// Makes sure that this node has applied everything committed: before its first read after a start, and before it
-// reports that something does not exist.
+// What a read waits for. This node applies everything committed before its first read after a start, and before it
+// reports that something does not exist. Before any read, it applies what it has acknowledged.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -21,5 +21,10 @@ namespace weir::broker {
 /// before any read of its state that passes no barrier. Fails transiently after `timeout_ms`. Runs on the net thread.
 [[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(
     std::shared_ptr<NetThread> thread, std::uint32_t timeout_ms);
+
+/// Waits until this node has applied the writes that it has acknowledged. Fails as `behind` after `timeout_ms`, or
+/// soon if the node is stale. Runs on the net thread.
+[[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> require_current(std::shared_ptr<NetThread> thread,
+                                                                                   std::uint32_t timeout_ms);
 
 }  // namespace weir::broker

@@ -68,7 +68,7 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
   if (!found || !*found) { co_return std::nullopt; }
   const std::uint64_t now_ms = wall_clock_ms();
   if (is_over(**found, now_ms)) { co_return std::nullopt; }
-  if ((*found)->state == wire::ClaimState::scheduled) { co_return std::nullopt; }
+  if ((*found)->original.is_scheduled()) { co_return std::nullopt; }
   if ((*found)->state != wire::ClaimState::published_before) {
     co_return refusal_of_kind(wire::RefusalKind::id_claimed, {}, claimed_text(**found, now_ms));
   }

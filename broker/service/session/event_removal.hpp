@@ -1,4 +1,5 @@
-// Removes events by offset or key for a client (docs/api/topics.md#removing-events). Runs on the session's net thread.
+// Removes events by offset or filter for a client (docs/api/topics.md#removing-events). Runs on the session's net
+// thread.
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -6,8 +7,9 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <vector>
 
-#include "broker/core/ports/removal.hpp"
+#include "broker/core/reading/removal.hpp"
 #include "broker/service/session/client_session.hpp"
 
 namespace weir::broker {
@@ -15,12 +17,14 @@ namespace weir::broker {
 struct RemovalRequest {
   RemovalQuery query;
   std::uint32_t timeout_ms = 0;
-  bool is_dry_run = false;
+  bool keeps_current = false;  ///< otherwise, a key whose latest event must stay is a conflict
 };
 
 struct EventsRemoved {
   std::uint64_t count = 0;
-  std::optional<RemovalCursor> next = {};  ///< for RemovalQuery::ByKey::rest, while events may be left
+  std::uint64_t copy_count = 0;
+  std::vector<CurrentKey> current = {};
+  std::optional<RemovalCursor> next = {};  ///< for RemovalQuery::rest, while events may be left
 };
 
 /// Needs `topic:`. Afterwards this node has applied the removal, unless it has lost its leader meanwhile.

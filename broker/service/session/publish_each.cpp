@@ -304,9 +304,9 @@ void EachPublisher::find_conflicts() {
     const std::uint32_t first = firsts.try_emplace(key, ordinal).first->second;
     if (first == ordinal) { continue; }
     if (!contents.contains(first)) {
-      contents.emplace(first, remembered_content(events_.event(first), wire::kLevelServed));
+      contents.emplace(first, remembered_content({&events_, first}, wire::kLevelServed));
     }
-    if (!is_same_content(contents.at(first), events_.event(ordinal), wire::kLevelServed)) {
+    if (!is_same_content(contents.at(first), {&events_, ordinal}, wire::kLevelServed)) {
       conflicts_.emplace(ordinal, first);
     }
   }

@@ -25,11 +25,12 @@ inline constexpr std::string_view kDataContentTypeHeader = "ce-datacontenttype";
 /// It is a header because deduplication ignores those: an event is the same with it and without.
 inline constexpr std::string_view kCloudTypesHeader = "weir-ce-types";
 
-/// A mirror adds the first two to an event, a Kafka fetch the third, and a dead letter the others. One of each takes no
-/// room, so that every event can be copied.
+/// A mirror adds the first four to an event, a Kafka fetch the fifth, and a dead letter the others. One of each takes
+/// no room, so that every event can be copied.
 inline constexpr auto kAddedHeaders = std::to_array<std::string_view>(
-    {values::kMirrorCreatedHeader, values::kMirrorRouteHeader, "content-type", kLetterGroup, kLetterTopic,
-     kLetterPartition, kLetterOffset, kLetterId, kLetterSource, kLetterDeliveries, kLetterReason});
+    {values::kMirrorCreatedHeader, values::kMirrorRouteHeader, values::kMirrorOriginHeader, values::kMirrorTtlHeader,
+     "content-type", kLetterGroup, kLetterTopic, kLetterPartition, kLetterOffset, kLetterId, kLetterSource,
+     kLetterDeliveries, kLetterReason});
 
 /// Checks the number of headers and their total size. `headers`: pairs, or wire::Header. What the broker notes of a
 /// CloudEvent or a Kafka record takes no room from the event's attributes, and has a limit of its own. Marks take none.

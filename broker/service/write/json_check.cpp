@@ -28,6 +28,8 @@ class DuplicateNames {
     name_begin_ = text_.size();
   }
 
+  [[nodiscard]] std::string_view last() const { return view(names_.back()); }
+
   /// Ends an object. Returns false if it has a duplicate name.
   bool close() {
     const std::size_t first = objects_.back();
@@ -66,30 +68,65 @@ struct CheckHandler {
   static constexpr std::size_t max_key_size = kAny;
   static constexpr std::size_t max_string_size = kAny;
 
+  enum class Container : std::uint8_t { array = 1, object = 2 };
+
+  explicit CheckHandler(JsonRole role) : payload_levels(role == JsonRole::payload ? 1 : 0) {}
+
   DuplicateNames names;
   bool duplicate = false;
+  std::vector<Container> open;  ///< outside payloads
+  std::size_t payload_levels;   ///< those that are open in a payload
+  bool is_at_payload = false;   ///< the last name was that of one
+
+  /// False: the container is part of a payload.
+  bool enter(Container container) {
+    if (std::exchange(is_at_payload, false) || payload_levels > 0) {
+      ++payload_levels;
+      return false;
+    }
+    open.push_back(container);
+    return true;
+  }
+  /// Likewise.
+  bool leave() {
+    is_at_payload = false;
+    if (payload_levels > 0) {
+      --payload_levels;
+      return false;
+    }
+    open.pop_back();
+    return true;
+  }
 
   bool on_document_begin(Code& /*ec*/) { return true; }
   bool on_document_end(Code& /*ec*/) { return true; }
-  bool on_array_begin(Code& /*ec*/) { return true; }
-  bool on_array_end(std::size_t /*n*/, Code& /*ec*/) { return true; }
+  bool on_array_begin(Code& /*ec*/) {
+    enter(Container::array);
+    return true;
+  }
+  bool on_array_end(std::size_t /*n*/, Code& /*ec*/) {
+    leave();
+    return true;
+  }
   bool on_object_begin(Code& /*ec*/) {
-    names.open();
+    if (enter(Container::object)) { names.open(); }
     return true;
   }
   bool on_object_end(std::size_t /*n*/, Code& ec) {
-    duplicate = !names.close();
+    duplicate = leave() && !names.close();
     if (duplicate) { ec = make_error_code(boost::json::error::syntax); }
     return !duplicate;
   }
   bool on_string_part(View /*s*/, std::size_t /*n*/, Code& /*ec*/) { return true; }
   bool on_string(View /*s*/, std::size_t /*n*/, Code& /*ec*/) { return true; }
   bool on_key_part(View s, std::size_t /*n*/, Code& /*ec*/) {
-    names.part({s.data(), s.size()});
+    if (payload_levels == 0) { names.part({s.data(), s.size()}); }
     return true;
   }
   bool on_key(View s, std::size_t /*n*/, Code& /*ec*/) {
+    if (payload_levels > 0) { return true; }
     names.end_of_name({s.data(), s.size()});
+    is_at_payload = names.last() == "data" && (open.size() == 1 || open[open.size() - 2] == Container::array);
     return true;
   }
   bool on_number_part(View /*s*/, Code& /*ec*/) { return true; }
@@ -112,15 +149,15 @@ std::string excerpt(std::string_view rest) {
 
 }  // namespace
 
-std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max) {
+std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max, JsonRole role) {
   if (is_usual_json(text, depth_max)) { return std::nullopt; }
-  return parse_for_json_fault(text, depth_max);
+  return parse_for_json_fault(text, depth_max, role);
 }
 
-std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max) {
+std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max, JsonRole role) {
   boost::json::parse_options options;
   options.max_depth = depth_max;
-  boost::json::basic_parser<CheckHandler> parser(options);
+  boost::json::basic_parser<CheckHandler> parser(options, role);
   boost::system::error_code ec;
   const std::size_t size = parser.write_some(false, text.data(), text.size(), ec);
   if (!ec && size == text.size()) { return std::nullopt; }
@@ -143,8 +180,8 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
                    "not JSON " + at + excerpt(rest) + ": " + ec.message()};
 }
 
-std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max) {
-  auto fault = find_json_fault(text, depth_max);
+std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max, JsonRole role) {
+  auto fault = find_json_fault(text, depth_max, role);
   if (fault) { return std::unexpected(fault->error()); }
   return {};
 }

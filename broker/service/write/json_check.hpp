@@ -1,6 +1,6 @@
 // Checks that a text is JSON within weir's limits, without building a tree: any payload costs one pass and a list of
-// its keys. Refuses what RFC 8259 refuses, nesting beyond depth_max, duplicate names in an object, bytes that are not
-// UTF-8, and lone surrogates (FAULTS 95). Pure: no thread rule.
+// its keys. Refuses what RFC 8259 refuses, nesting beyond depth_max, repeated names outside payloads, bytes that are
+// not UTF-8, and lone surrogates (FAULTS 95). Pure: no thread rule.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +13,13 @@
 #include "values/input_error.hpp"
 
 namespace weir::broker {
+
+/// A name may occur twice in an object of a payload, as weir only stores that.
+enum class JsonRole : std::uint8_t {
+  /// weir reads it. Its payloads are the members `data` of the outermost object, and of objects in arrays.
+  envelope = 1,
+  payload = 2,
+};
 
 /// The kind of fault, for callers that know its likely cause.
 enum class JsonFaultKind : std::uint8_t {
@@ -30,9 +37,12 @@ struct JsonFault {
   }
 };
 
-[[nodiscard]] std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max);
+[[nodiscard]] std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max,
+                                                       JsonRole role = JsonRole::envelope);
 /// The same result without the fast path (usual_json.hpp). This function defines what is accepted.
-[[nodiscard]] std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max);
-[[nodiscard]] std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max);
+[[nodiscard]] std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t depth_max,
+                                                            JsonRole role = JsonRole::envelope);
+[[nodiscard]] std::expected<void, values::InputError> check_json(std::string_view text, std::size_t depth_max,
+                                                                 JsonRole role = JsonRole::envelope);
 
 }  // namespace weir::broker

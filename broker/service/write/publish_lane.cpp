@@ -19,6 +19,8 @@ constexpr std::chrono::milliseconds kTurnTime{4};
 /// Beyond these, waking the core costs little beside the requests themselves, and it should begin with them.
 constexpr std::size_t kGatheredMax = 32;
 constexpr std::size_t kGatheredBytesMax = std::size_t{8} << 10U;
+/// So much is compressed and compared in one turn, which takes about a millisecond.
+constexpr std::size_t kFramedBytesPerTurn = std::size_t{256} << 10U;
 
 }  // namespace
 
@@ -40,10 +42,37 @@ void PublishLane::gather(std::shared_ptr<Requests> requests, std::size_t seen_co
       self->gather(std::move(requests), count);
       return;
     }
-    self->requests_.reset();
-    self->last_gathered_ = std::min(requests->size(), 2 * kGatheredMax);
-    asio::post(self->core_, [self, gathered = std::move(*requests)]() mutable { self->take(std::move(gathered)); });
+    self->hand_over(std::move(requests));
   });
+}
+
+void PublishLane::hand_over(std::shared_ptr<Requests> requests) {
+  const std::size_t count = is_framing_ || wants_frames_ ? frame_some(*requests) : requests->size();
+  Requests ready;
+  if (count == requests->size()) {
+    requests_.reset();
+    last_gathered_ = std::min(count, 2 * kGatheredMax);
+    ready = std::move(*requests);
+  } else {
+    const auto rest = requests->begin() + static_cast<std::ptrdiff_t>(count);
+    ready.assign(std::move_iterator(requests->begin()), std::move_iterator(rest));
+    requests->erase(requests->begin(), rest);
+    asio::post(net_, [self = shared_from_this(), requests = std::move(requests)]() mutable {
+      self->hand_over(std::move(requests));
+    });
+  }
+  if (ready.empty()) { return; }
+  asio::post(core_, [self = shared_from_this(), ready = std::move(ready)]() mutable { self->take(std::move(ready)); });
+}
+
+std::size_t PublishLane::frame_some(Requests& requests) {
+  std::size_t budget = kFramedBytesPerTurn;
+  for (std::size_t count = 0; count < requests.size(); ++count) {
+    auto* const events = std::get_if<wire::PublishView>(&requests[count].request);
+    is_framing_ = events != nullptr && !framer_.resume(*events, budget);
+    if (is_framing_) { return count; }
+  }
+  return requests.size();
 }
 
 bool PublishLane::has_room(const Requests& requests) {

@@ -2,8 +2,10 @@
 // one wake-up, and share a log entry and its flush. The answers to all writes of an entry arrive together, too, and
 // each may cost a write to a socket. They are given out at a pace: if they are many, other work of the net thread comes
 // in between, such as health checks, new requests, and events for readers.
+// While packing is behind, it compresses batches on their way, also at a pace.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/any_io_executor.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -16,6 +18,7 @@
 #include "broker/core/node.hpp"
 #include "broker/runtime/turn_end.hpp"
 #include "broker/watch/view.hpp"
+#include "wire/framer.hpp"
 
 namespace weir::broker {
 
@@ -29,14 +32,15 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
  public:
   using Done = std::move_only_function<void(wire::Outcome)>;
 
-  /// The node and the view must outlive the lane.
+  /// The node, the view and the flag must outlive the lane.
   PublishLane(boost::asio::any_io_executor net, boost::asio::any_io_executor core, Node& node, watch::View& consensus,
-              AfterTurn after_turn)
+              AfterTurn after_turn, const std::atomic<bool>& wants_frames)
       : net_(std::move(net)),
         core_(std::move(core)),
         node_(node),
         consensus_(consensus),
-        after_turn_(std::move(after_turn)) {}
+        after_turn_(std::move(after_turn)),
+        wants_frames_(wants_frames) {}
 
   /// Called on the net thread, where `done` runs later, in the order in which the answers arrive. Protocols do not call
   /// this, but ClientSession::write(). `pipeline` is for Kafka's record batches, and only for them (Kafka::produce).
@@ -68,6 +72,10 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   /// were, or when they are many.
   void gather(std::shared_ptr<Requests> requests, std::size_t seen_count);
   [[nodiscard]] static bool has_room(const Requests& requests);
+  /// One turn of the net thread. The requests that it has no time to frame wait for the next, in their order.
+  void hand_over(std::shared_ptr<Requests> requests);
+  /// Returns how many of the first requests are ready.
+  [[nodiscard]] std::size_t frame_some(Requests& requests);
   void take(Requests requests);
   void answer(Done done, wire::Outcome outcome);
   void arrived(std::shared_ptr<Answers> answers);
@@ -79,6 +87,9 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   Node& node_;
   watch::View& consensus_;
   AfterTurn after_turn_;
+  const std::atomic<bool>& wants_frames_;
+  wire::Framer framer_;      ///< net thread
+  bool is_framing_ = false;  ///< net thread; framer_ has begun with the first request
   // The posted task owns the items. If it never runs, they are destroyed with it.
   std::weak_ptr<Requests> requests_;  ///< net thread; bounded by the node and by the sessions' own limits
   std::weak_ptr<Answers> answers_;    ///< core strand
