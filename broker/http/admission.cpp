@@ -64,6 +64,7 @@ std::optional<Decision> authorize_request(Connection& connection, Request& reque
   switch (authenticate(visitor, connection.thread().credentials(), token_in(request), purpose_of(request))) {
     case Authentication::admitted:
       request.caller = visitor.caller();
+      if (request.has_url_token) { visitor.note_url_token(); }
       if (Decision allowed = authorize_place(request); !allowed) { return allowed; }
       return authorize_route(request.caller, match);
     case Authentication::refused:

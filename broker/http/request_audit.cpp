@@ -43,13 +43,14 @@ namespace {
   return is_hidden ? std::string(kTokens) + "<hidden>" : path;
 }
 
-/// A key may name the person who is to be forgotten.
+/// A filter may name the person who is to be forgotten.
 [[nodiscard]] std::string audited_query(const Request& request, const Route& route) {
-  if (!route.is(kHidesKey)) { return request.query; }
+  if (!route.is(kHidesFilter)) { return request.query; }
   std::string kept;
   for (const auto range : std::views::split(request.query, '&')) {
     const std::string_view part(range.begin(), range.end());
-    if (values::percent_decoded(part.substr(0, part.find('='))) == "key") { continue; }
+    const auto name = values::percent_decoded(part.substr(0, part.find('=')));
+    if (name == "key" || name == "header" || name == "source") { continue; }
     kept.append(kept.empty() ? "" : "&").append(part);
   }
   return kept;

@@ -6,25 +6,89 @@
 
 #include "broker/http/message/query.hpp"
 #include "values/percent.hpp"
+#include "values/text_file.hpp"
 
 namespace weir::broker::http {
 
 namespace {
 
-struct ConditionHeader {
+struct KnownHeader {
   std::string_view name;
-  std::string_view shown;
-  Conditions condition;  ///< 0 = no route honours it
+  Conditions condition = 0;  ///< 0 = no route honours it
 };
-constexpr auto kConditionHeaders = std::to_array<ConditionHeader>({
-    {"if-match", "If-Match", kIfMatch},
-    {"if-none-match", "If-None-Match", kIfNoneMatch},
-    {"if-unmodified-since", "If-Unmodified-Since", 0},
-    {"weir-expect", "Weir-Expect", kExpect},
-    {"weir-delay", "Weir-Delay", kDelay},
-    {"weir-deliver-at", "Weir-Deliver-At", 0},
-    {"weir-dry-run", "Weir-Dry-Run", 0},
+/// A read changes nothing, so it may ignore these.
+constexpr auto kConditionHeaders = std::to_array<KnownHeader>({
+    {"If-Match", kIfMatch},
+    {"If-None-Match", kIfNoneMatch},
+    {"If-Unmodified-Since"},
+    {"Weir-Expect", kExpect},
+    {"Weir-Delay", kDelay},
+    {"Weir-Deliver-At"},
+    {"Weir-Dry-Run"},
+    {"Weir-Replace"},
 });
+/// What weir itself sends about events and reads, and a sender may therefore expect it to take.
+constexpr auto kDescribingHeaders = std::to_array<KnownHeader>({
+    {"Weir-Id", kEventFields},
+    {"Weir-Key", kEventFields},
+    {"Weir-Source", kEventFields},
+    {"Weir-Ttl", kMarks},
+    {"Weir-Last", kMarks},
+    {"Weir-Offset", kRelayed},
+    {"Weir-Applied"},
+    {"Weir-Batch"},
+    {"Weir-Closed"},
+    {"Weir-Content-Type"},
+    {"Weir-Created"},
+    {"Weir-Cursor"},
+    {"Weir-Duplicate"},
+    {"Weir-Durability"},
+    {"Weir-Epoch"},
+    {"Weir-Event-Id"},
+    {"Weir-First"},
+    {"Weir-Next"},
+    {"Weir-Node"},
+    {"Weir-Partition"},
+    {"Weir-Position"},
+    {"Weir-Stale"},
+    {"Weir-Time"},
+    {"Weir-Topic"},
+});
+constexpr KnownHeader kStoredHeaders{"Weir-H-*", kEventFields};
+
+const KnownHeader* find_header(std::span<const KnownHeader> headers, std::string_view name) {
+  const auto found =
+      std::ranges::find_if(headers, [name](const KnownHeader& known) { return equal_ignoring_case(known.name, name); });
+  return found == headers.end() ? nullptr : &*found;
+}
+
+/// The field as an error names it; empty if the route does not ignore it.
+std::string ignored_header(const Route& route, const Request& request, const Field& field) {
+  if (!field.name.starts_with("weir-") && !field.name.starts_with("if-")) { return {}; }
+  if (field.name == "weir-call-id") { return route.method == Method::delete_ ? "" : "Weir-Call-Id"; }
+  if (const KnownHeader* const header = find_header(kConditionHeaders, field.name)) {
+    const bool is_for_any = header->condition == kIfMatch && field.value == "*";
+    const bool reads = route.method == Method::get || route.method == Method::head;
+    if (reads || route.honours(is_for_any ? kIfExists : header->condition)) { return {}; }
+    return std::string(header->name) + (is_for_any ? ": *" : "");
+  }
+  const KnownHeader* const header =
+      field.name.starts_with("weir-h-") ? &kStoredHeaders : find_header(kDescribingHeaders, field.name);
+  if (header == nullptr || route.honours(header->condition)) { return {}; }
+  return route.honours(kRelayed) && request.field("weir-offset") ? std::string() : std::string(header->name);
+}
+
+/// Some libraries cannot send a POST without a body, and send an empty JSON value.
+bool says_something(std::string_view body) {
+  constexpr auto kEmptyValues = std::to_array<std::string_view>({"", "{}", "[]", "null", R"("")"});
+  constexpr std::size_t kEmptyValueBytesMax = 4;
+  std::string text;
+  for (const char c : body.substr(values::mark_size(body))) {
+    if (!std::string_view(" \t\r\n").contains(c)) { text += c; }
+    if (text.size() > kEmptyValueBytesMax) { return true; }
+  }
+  return std::ranges::find(kEmptyValues, text) == kEmptyValues.end();
+}
 
 bool matches(const Route& route, std::string_view path) {
   if (!route.takes_name()) { return path == route.path; }
@@ -94,25 +158,17 @@ std::expected<Match, Problem> find_route(const Request& request) {
   return Match{route, *std::move(name)};
 }
 
-std::optional<Problem> refuse_conditions(const Route& route, const Request& request) {
-  if (route.method == Method::get || route.method == Method::head || route.method == Method::options) {
-    return std::nullopt;
-  }
+std::optional<Problem> refuse_ignored(const Route& route, const Request& request) {
+  if (route.method == Method::options) { return std::nullopt; }
   for (const Field& field : request.fields) {
-    const auto* const header = std::ranges::find(kConditionHeaders, field.name, &ConditionHeader::name);
-    if (header == kConditionHeaders.end()) { continue; }
-    const bool is_for_any = header->condition == kIfMatch && field.value == "*";
-    if (route.honours(is_for_any ? kIfExists : header->condition)) { continue; }
-    return problem_of(bad_request("this route does not honour " + std::string(header->shown) +
-                                  (is_for_any ? ": *" : "") + ", and nothing was changed"));
+    if (const std::string name = ignored_header(route, request, field); !name.empty()) {
+      return problem_of(bad_request("this route does not honour " + name + ", and nothing was changed"));
+    }
   }
-  constexpr std::array<std::string_view, 3> kSpellings = {"dry_run", "dry-run", "dryRun"};
-  const auto is_in_body = [&request](std::string_view name) { return request.body.contains(name); };
-  if (route.is(kReadsBody) || !route.is(kByLeader | kAudited) || std::ranges::none_of(kSpellings, is_in_body)) {
-    return std::nullopt;
-  }
-  const std::string remedy = route.honours(kDryRun) ? "use ?dry_run=true" : "it has no dry run";
-  return problem_of(bad_request("this route reads no body, and nothing was changed; " + remedy));
+  if (route.is(kReadsBody) || !says_something(request.body)) { return std::nullopt; }
+  const std::string example = route.honours(kDryRun) ? ", such as ?dry_run=true" : "";
+  return problem_of(
+      bad_request("this route takes no body, and nothing was changed; its parameters belong in the URL" + example));
 }
 
 }  // namespace weir::broker::http

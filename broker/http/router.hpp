@@ -23,8 +23,8 @@ struct Match {
 
 [[nodiscard]] std::expected<Match, Problem> find_route(const Request& request);
 
-/// Refuses a change with a condition that its route does not honour, which would be carried out regardless. Conditions
-/// in the URL are left to the route, which refuses every parameter that it does not know.
-[[nodiscard]] std::optional<Problem> refuse_conditions(const Route& route, const Request& request);
+/// Refuses a request of which its route would ignore something: a condition of a change, a header that describes an
+/// event, or a body. Parameters are left to the route, which refuses every one that it does not know.
+[[nodiscard]] std::optional<Problem> refuse_ignored(const Route& route, const Request& request);
 
 }  // namespace weir::broker::http

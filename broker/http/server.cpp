@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/http/api/problem.hpp"
+#include "broker/http/connection/recent_calls.hpp"
 #include "broker/http/routes/route.hpp"
 #include "broker/http/session.hpp"
 #include "broker/http/websocket/encoders.hpp"
@@ -40,9 +41,10 @@ HttpServer::HttpServer(HttpConfig config, Service& service) : config_(std::move(
   std::vector<std::string_view> names;
   for (const Route& route : route_table()) { names.push_back(route.name); }
   const auto metrics = std::make_shared<HttpMetrics>(names);
+  const auto calls = std::make_shared<RecentCalls>();
   const AccessRules access = access_rules(config_, service_.threads().front()->server().config);
   while (threads_.size() < service_.threads().size()) {
-    threads_.push_back(std::make_shared<HttpThread>(config_, access, metrics));
+    threads_.push_back(std::make_shared<HttpThread>(config_, access, metrics, calls));
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "broker/http/admission.hpp"
 #include "broker/http/api/problem.hpp"
+#include "broker/http/call_once.hpp"
 #include "broker/http/connection/connection.hpp"
 #include "broker/http/connection/request_reader.hpp"
 #include "broker/http/message/bearer.hpp"
@@ -17,8 +18,8 @@
 #include "broker/http/message/response.hpp"
 #include "broker/http/request_audit.hpp"
 #include "broker/http/router.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/leader_route.hpp"
-#include "broker/http/routes/min_cursor.hpp"
 #include "broker/http/routes/route.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/websocket/websocket.hpp"
@@ -41,6 +42,7 @@ constexpr std::size_t kUnusedBodyBytesMax = std::size_t{64} << 10U;
 constexpr std::size_t kSmallAnswerBytes = std::size_t{16} << 10U;
 /// The same for metrics, which an operator needs most when the memory is full.
 constexpr std::size_t kMetricsBytes = std::size_t{256} << 10U;
+constexpr std::string_view kClusterField = "weir-cluster";
 
 enum class Next : std::uint8_t { request = 1, close = 2 };
 
@@ -92,8 +94,21 @@ std::string_view agent_of(const Request& request) {
   return request.field("weir-console") || request.path.starts_with("/ui/") ? "console" : "";
 }
 
-/// Checks Host, Origin and Content-Encoding, then finds the route.
-std::expected<Match, Problem> admit(Request& request, Connection& connection) {
+/// A client that names its cluster is not served by another, and learns that before its token is refused.
+std::optional<Problem> check_cluster(const Request& request, const NodeStatus* status) {
+  const auto wanted = request.field(kClusterField);
+  if (!wanted || status->cluster_id.empty() || status->cluster_id == *wanted) { return std::nullopt; }
+  return Problem{.status = 503,
+                 .type = "unfit",
+                 .title = "Another cluster",
+                 .detail = "this node is not in the cluster that Weir-Cluster names",
+                 .retry = Retry::safe,
+                 .members = {{"reason", std::string("other-cluster")}}};
+}
+
+/// Checks Host, Origin, the cluster and Content-Encoding, then finds the route. `status` may be null unless the request
+/// names a cluster.
+std::expected<Match, Problem> admit(Request& request, Connection& connection, const NodeStatus* status) {
   const AccessRules& access = connection.http().access();
   connection.note_agent(agent_of(request));
   take_url_token(request);
@@ -103,6 +118,7 @@ std::expected<Match, Problem> admit(Request& request, Connection& connection) {
     return std::unexpected(problem_of(forbidden(std::move(allowed.error()))));
   }
   if (has_invalid_request_id(request)) { return std::unexpected(problem_of(bad_request(std::string(kRequestIdRule)))); }
+  if (auto problem = check_cluster(request, status)) { return std::unexpected(*std::move(problem)); }
   if (const auto coding = content_coding(request); !coding) {
     return std::unexpected(unsupported_coding(coding.error()));
   }
@@ -137,6 +153,15 @@ void make_results_queueable(Connection& connection, Response& response) {
       to_response(Failure{FailureKind::outcome_unknown,
                           "the request was carried out, but there is no memory for its response; only events with "
                           "ids can be sent again safely"});
+}
+
+/// Settles and counts a response. `route` is null if the request was refused before it.
+void finish_response(Connection& connection, const Route* route, std::size_t row, Clock::time_point began,
+                     Response& response) {
+  if (route != nullptr && route->is(kStoresEvents)) { make_results_queueable(connection, response); }
+  connection.http().metrics().answered(row, response.status);
+  if (route == nullptr || response.after == After::already_sent) { return; }
+  connection.http().metrics().took(row, Clock::now() - began);
 }
 
 std::expected<void, Problem> become_websocket(Connection& connection, SharedEncoders encoders, const Request& request,
@@ -216,7 +241,9 @@ bool is_excess(Connection& connection, const Request& request, const std::expect
 asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders encoders,
                                     std::shared_ptr<RequestParser> parser) {
   const std::shared_ptr<Request> request(parser, &parser->request());
-  auto match = admit(*request, *connection);
+  auto status = connection->thread().known_status();
+  if (!status && request->field(kClusterField)) { status = co_await connection->thread().status(); }
+  auto match = admit(*request, *connection, status.get());
   const Transport transport = transport_of(*request, match);
   if (match) {
     auto decision = authorize_request(*connection, *request, *match, transport);
@@ -259,22 +286,20 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   std::optional<Response> response;
   if (!match) {
     response = to_response(match.error());
-  } else if (const auto refused = refuse_conditions(*match->route, *request)) {
+  } else if (const auto refused = refuse_ignored(*match->route, *request)) {
     response = to_response(*refused);
   } else if (match->route->is(kByLeader) && request->has_token("prefer", "redirect")) {
     response = co_await redirect_to_leader(connection->thread_ptr(), request);
-  } else if (match->route->is(kReadsReplica) && request->field(kMinCursorHeader)) {
-    response = co_await await_min_cursor(connection->thread_ptr(), request);
+  } else if (match->route->is(kReadsReplica | kReadsState)) {
+    response = co_await admit_read(connection, request, match->route);
   }
-  if (!response && match->route->is(kReadsTables)) { response = co_await await_tables(connection); }
-  if (!response) { response = co_await match->route->operation->handle(connection, request, std::move(match->name)); }
+  if (!response && !match->route->is(kReadsBody)) { request->body.clear(); }
+  if (!response) { response = co_await call_once(*match->route, connection, request, std::move(match->name)); }
   if (match) { check_answer(*connection, *request, *match->route, *response); }
   forget_body(*connection, *request);
   if (const auto ms = connection->session()->take_rate_refusal_ms()) { co_await connection->fair().hold_back(ms); }
-  if (match && stores_events) { make_results_queueable(*connection, *response); }
-  connection->http().metrics().answered(row, response->status);
+  finish_response(*connection, match ? match->route : nullptr, row, began, *response);
   if (response->after == After::already_sent) { co_return after_stream(*connection, *request); }
-  if (match) { connection->http().metrics().took(row, Clock::now() - began); }
   const After after = after_answer(*connection, *request, *response);
   std::string answer = answer_text(*connection, *request, std::move(*response), after);
   const std::size_t sent_now = connection->write_now(answer);  // nearly always everything, without a coroutine

@@ -76,6 +76,31 @@ TEST_F(PublishLanes, WhatIsReadyTogetherSharesAnEntry) {
   EXPECT_THAT(outcomes.back(), "3@4");
 }
 
+TEST_F(PublishLanes, ALargeBatchIsFramedInSeveralTurnsAndKeepsItsPlace) {
+  constexpr std::size_t kBodyBytes = 300'000;
+  const auto publish_large = [this] {
+    const test::Event large{.body = std::string(kBodyBytes, 'x')};
+    lane->write(test::view_of({.events = {large, large, large}}), {.timeout_ms = 1'000},
+                [this](const wire::Outcome& outcome) { outcomes.push_back(test::text_of(outcome)); });
+  };
+  gateway->set_backpressure({.wants_frames = true});
+  publish("a");
+  publish_large();
+  context.restart();
+  context.poll_one();
+  gateway->set_backpressure({});  // what has begun is finished
+  publish("b");
+  context.poll_one();
+  alone.settle();
+  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 0U);
+  run();
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "1@2 2@3 3@4", "4@5"));
+  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 3 * kBodyBytes);
+  publish_large();
+  run();
+  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 3 * kBodyBytes);
+}
+
 /// A connection that pipelines: each turn of the net thread reads one request.
 class PipelinedWrites : public PublishLanes {
  protected:

@@ -130,8 +130,8 @@ TEST_F(HttpConditions, ATagThatCannotCoverTheRequestIsRefused) {
 }
 
 TEST_F(HttpConditions, HeadersExpectAndDelayLikeTheirParameters) {
-  EXPECT_EQ(ask(broker, "POST /v1/events/t", "Weir-Expect: 0\r\nWeir-Ttl: 1s\r\n", "1").status, 201U);
-  EXPECT_THAT(ask(broker, "GET /v1/events/t").body, Not(HasSubstr("ttl")));
+  EXPECT_EQ(ask(broker, "POST /v1/events/t", "Weir-Expect: 0\r\nWeir-Key: k\r\nWeir-Ttl: 1h\r\n", "1").status, 201U);
+  EXPECT_THAT(ask(broker, "GET /v1/events/t").body, HasSubstr(R"("ttl":"1h")"));
   EXPECT_EQ(ask(broker, "POST /v1/events/t", "Weir-Expect: x\r\n", "1").status, 400U);
   EXPECT_EQ(ask(broker, "POST /v1/events/t", "Weir-Delay: soon\r\n", "1").status, 400U);
   EXPECT_EQ(ask(broker, "POST /v1/events/t?expect=1", "Weir-Expect: 0\r\n", "1").status, 201U)

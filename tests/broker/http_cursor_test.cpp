@@ -7,6 +7,21 @@
 namespace weir::broker::http {
 namespace {
 
+TEST(Cursor, ACursorNamesTheLastRemovalUntilItsPositionHasPassedIt) {
+  const CursorContext context{.known_losses = {.to = Position{8}, .as_of = raft::Index{17}},
+                              .told = {.number = 7, .at = Position{9}}};
+  EXPECT_EQ(format_cursor("e1", Position{3}, context), "e1.3~8r~r7");
+  EXPECT_EQ(format_cursor("e1", Position{9}, context), "e1.9~r7");
+  EXPECT_EQ(format_cursor("e1", Position{10}, context), "e1.10");
+  for (const char* const text : {"e1.9~r7", "e1.s9_3~8r~r7-2"}) {
+    EXPECT_EQ(format_cursor(parse_cursor(text).value()), text);
+    EXPECT_EQ(from_cursor(parse_cursor(text).value()).told, 7U);
+  }
+  for (const char* const text : {"e1.9~r", "e1.9~r0", "e1.9~r7~8r", "e1.~r7"}) {
+    EXPECT_FALSE(parse_cursor(text)) << text;
+  }
+}
+
 TEST(Cursor, IsEpochAndPosition) {
   EXPECT_EQ(format_cursor("ek3f9q2ma", Position{90213}), "ek3f9q2ma.90213");
   EXPECT_EQ(parse_cursor("ek3f9q2ma.90213"), (Cursor{"ek3f9q2ma", Position{90213}}));

@@ -106,5 +106,20 @@ TEST(BinaryFrames, HaveNoEventOfTheEntryThatIsNotDelivered) {
   EXPECT_FALSE(frames.contains("secret"));
 }
 
+TEST(BinaryFrames, OfACompressedEntryAreThoseOfThePlainOne) {
+  const auto sent = [](const test::Request& request) {
+    const auto entry = std::make_shared<const wire::PublishView>(test::view_of(request));
+    const std::vector<ReadEvent> events{
+        {.entry = entry, .ordinal = 0, .body_bytes = 5, .offset = Offset{0}, .position = Position{1}},
+        {.entry = entry, .ordinal = 1, .body_bytes = 6, .offset = Offset{1}, .position = Position{2}},
+    };
+    std::string frames;
+    append_event_frames(frames, 1, events);
+    return frames;
+  };
+  const std::vector<test::Event> events{{.id = "a", .body = "first"}, {.id = "b", .body = "second"}};
+  EXPECT_EQ(sent({.events = events, .is_framed = true}), sent({.events = events}));
+}
+
 }  // namespace
 }  // namespace weir::broker::http

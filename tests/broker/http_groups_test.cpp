@@ -164,7 +164,8 @@ TEST_F(HttpGroups, ContinueAtAnOffset) {
   EXPECT_EQ(member(put(R"({"offset":2})").body, "cursor"), cursor_at("3")) << "the event that comes next";
   EXPECT_THAT(put(R"({"offset":3})").body, HasSubstr("its next offset is 2"));
   EXPECT_EQ(put(R"({"offset":0,"topic":"none"})").status, 404U);
-  ASSERT_EQ(put(R"({"pattern":"**"})").status, 200U);
+  EXPECT_EQ(put(R"({"pattern":"**"})").status, 409U) << "the group is past the event of u";
+  ASSERT_EQ(put(R"({"pattern":"**","skip":true})").status, 200U);
   EXPECT_THAT(put(R"({"offset":0})").body, HasSubstr("name the topic of offset 0"));
   EXPECT_EQ(member(put(R"({"offset":0,"topic":"u"})").body, "cursor"), cursor_at("1"));
   ASSERT_EQ(ask(broker, "DELETE /v1/topics/t").status, 200U);

@@ -70,6 +70,21 @@ TEST(JsonCheck, Fault95RefusesDuplicateNamesAtAnyDepth) {
   EXPECT_TRUE(check_json(R"({"a":{"b":1},"b":{"a":1},"c":[{"a":1},{"a":1}]})", 64));
 }
 
+TEST(JsonCheck, OnlyAPayloadMayRepeatAName) {
+  const std::string payload = R"({"a":1,"b":[{"c":1,"c":2}],"a":2})";
+  EXPECT_TRUE(check_json(payload, 64, JsonRole::payload));
+  EXPECT_FALSE(check_json(R"({"a":1,"a":})", 64, JsonRole::payload));
+  const std::string event = R"({"id":"1","data":)" + payload + R"(,"key":"k"})";
+  EXPECT_TRUE(check_json(event, 64));
+  EXPECT_TRUE(check_json('[' + event + ']', 64));
+  EXPECT_TRUE(check_json(R"({"publish":[)" + event + ',' + event + "]}", 64));
+  for (const char* text :
+       {R"({"data":{},"data":{}})", R"({"id":"1","data":[{}],"id":"2"})", R"({"data":1,"headers":{"a":"1","a":"2"}})",
+        R"([{"data":1},{"a":1,"a":2}])", R"({"expect":{"data":{"0":1,"0":2}}})"}) {
+    EXPECT_FALSE(check_json(text, 64)) << text;
+  }
+}
+
 TEST(JsonCheck, SaysWhere) {
   EXPECT_TRUE(check_json(R"({"a":tru})", 64).error().text.contains("byte")) << check_json(R"({"a":tru})", 64).error();
 }

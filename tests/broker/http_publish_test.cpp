@@ -91,7 +91,7 @@ TEST(Publish, TheBytesDecideWhatAnUntypedBodyIs) {
   EXPECT_EQ(view_of({.fields = curl, .body = "hi there"}).event(0).content_type, "text/plain");
   EXPECT_EQ(view_of({.body = "\xff\xfe"}).event(0).content_type, "application/octet-stream");
   EXPECT_EQ(view_of({.body = ""}).event(0).content_type, "text/plain");
-  EXPECT_EQ(view_of({.body = R"({"a":1,"a":2})"}).event(0).content_type, "text/plain") << "a duplicate name";
+  EXPECT_EQ(view_of({.body = R"({"a":1,"a":2})"}).event(0).content_type, "application/json") << "a repeated name";
 }
 
 TEST(Publish, JsonIsCheckedAndKeptByteForByte) {

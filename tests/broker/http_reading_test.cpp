@@ -88,19 +88,46 @@ TEST(Replay, WhatBreaksOffHasNoEnd) {
   EXPECT_THAT(rest, Not(EndsWith(kLastChunk)));
 }
 
+TEST(Offsets, OneBeyondTheNextIsRefusedInEveryKindOfRead) {
+  const TestBroker broker;
+  publish_numbers(broker, "a", 0, 5);
+  for (const std::string query : {"", "&limit=1", "&wait=1h", "&follow=1", "&partition=0", "&consistency=stale"}) {
+    const Reply reply = ask(broker, "GET /v1/events/a?from=6" + query);
+    EXPECT_EQ(reply.status, 416U) << query;
+    EXPECT_THAT(reply.body, AllOf(HasSubstr("offset-out-of-range"), HasSubstr(R"("offset":6,"next":5)"))) << query;
+  }
+  EXPECT_EQ(ask(broker, "GET /v1/events/a?from=6", kSse).status, 416U);
+  EXPECT_EQ(ask(broker, "GET /v1/events/a?from=5").status, 200U);
+  EXPECT_EQ(ask(broker, "GET /v1/events/a?from=6&order=desc").status, 200U) << "the last event up to there";
+  EXPECT_EQ(ask(broker, "GET /v1/events/none?from=1").status, 404U);
+  EXPECT_EQ(ask(broker, "GET /v1/events/none?from=1&missing=empty").status, 416U);
+}
+
+TEST(Consistency, EveryReadOfReplicatedStateTakesItAndACurrentNodeMarksNothing) {
+  const TestBroker broker;
+  ask(broker, "POST /v1/events/a?id=x", "", "1");
+  for (const std::string path : {"events/a?", "keys/a?", "ids/a?id=x&", "topics?limit=5&", "topics/a?", "defaults?",
+                                 "delayed/a?", "groups?", "transactions?", "tokens?", "revocations?"}) {
+    for (const char* consistency : {"consistency=committed", "consistency=linear", "consistency=stale"}) {
+      const Reply reply = ask(broker, "GET /v1/" + path + consistency);
+      EXPECT_EQ(reply.status, 200U) << path << consistency << reply.body;
+      EXPECT_EQ(reply.header("weir-stale"), "") << path << consistency;
+    }
+    EXPECT_EQ(ask(broker, "GET /v1/" + path + "consistency=eventual").status, 400U) << path;
+  }
+}
+
 TEST(Cursors, NoneIsGivenOutThatWouldBringWhatWasNotAskedFor) {
   const TestBroker broker;
   publish_numbers(broker, "a", 0, 5);
-  for (const std::string from : {"100", "2999-01-01T00:00:00Z"}) {
-    const Reply page = ask(broker, "GET /v1/events/a?limit=9&from=" + from);
-    EXPECT_EQ(page.status, 200U);
-    EXPECT_EQ(page.header("weir-cursor"), "") << from;
-    TestClient client(broker.port());
-    begin(client, "/v1/events/a?from=" + from, kSse);
-    EXPECT_THAT(client.read_until("caught-up\n"), Not(HasSubstr("id: "))) << from;
-    EXPECT_EQ(client.read_until("\n\n"), "data: {\"cursor\":null}\n\n");
-  }
-  EXPECT_EQ(ask(broker, "GET /v1/events/a?limit=9&from=100").header("weir-next"), "100");
+  const std::string future = "2999-01-01T00:00:00Z";
+  const Reply page = ask(broker, "GET /v1/events/a?limit=9&from=" + future);
+  EXPECT_EQ(page.status, 200U);
+  EXPECT_EQ(page.header("weir-cursor"), "");
+  TestClient client(broker.port());
+  begin(client, "/v1/events/a?from=" + future, kSse);
+  EXPECT_THAT(client.read_until("caught-up\n"), Not(HasSubstr("id: ")));
+  EXPECT_EQ(client.read_until("\n\n"), "data: {\"cursor\":null}\n\n");
   for (const std::string from : {"0", "3", "5", "latest", "-2", "1h", "2020-01-01T00:00:00Z"}) {
     EXPECT_NE(ask(broker, "GET /v1/events/a?limit=9&from=" + from).header("weir-cursor"), "") << from;
   }

@@ -114,7 +114,7 @@ TEST(HttpServer, Fault68FromHasOneAnswerPerForm) {
   EXPECT_EQ(data("from=0&limit=2"), "200 0\n1\n2");
   EXPECT_EQ(data("from=3"), "200 3\n4\n5");
   EXPECT_EQ(data("from=5"), "200 5") << "exactly the end";
-  EXPECT_EQ(data("from=100"), "200 100") << "the future is empty, never old";
+  EXPECT_EQ(data("from=100"), "416 ") << "beyond the end";
   EXPECT_EQ(data("from=-2"), "200 3\n4\n5");
   EXPECT_EQ(data("from=-100"), "200 0\n1\n2\n3\n4\n5");
   EXPECT_EQ(data("from=latest"), "200 5");
@@ -147,6 +147,32 @@ TEST(HttpServer, PullAnswersInEveryFormat) {
   EXPECT_EQ(ask(broker, "GET /v1/events/a/b?key=other").body, "");
   EXPECT_EQ(ask(broker, "GET /v1/events/a/b", "Accept: image/png\r\n").status, 406U);
   EXPECT_EQ(ask(broker, "GET /v1/events?topic=a/b&topic=c/**").status, 200U);
+}
+
+TEST(HttpServer, ARawReadEncodesWhatAHeaderCannotHold) {
+  const TestBroker broker;
+  const std::string event = R"({"id":"a 1%","key":"Köln","headers":{"city":"Köln"},"data":1})";
+  ASSERT_EQ(ask(broker, "POST /v1/events/a", "Content-Type: application/x-ndjson\r\n", event).status, 201U);
+  const Reply octets = ask(broker, "GET /v1/events/a?limit=1", "Accept: application/octet-stream\r\n");
+  EXPECT_EQ(octets.header("weir-id"), "a%201%25");
+  EXPECT_EQ(octets.header("weir-key"), "K%C3%B6ln");
+  EXPECT_EQ(octets.header("weir-h-city"), "K%C3%B6ln");
+}
+
+TEST(HttpServer, APayloadKeepsARepeatedNameUnlessItsIdIsReadFromThat) {
+  const TestBroker broker;
+  const std::string line = R"({"id":"1","kind":"job","kind":"import"})";
+  const std::string_view lines = "Content-Type: application/x-ndjson\r\n";
+  const std::string_view json = "Content-Type: application/json\r\n";
+  EXPECT_EQ(ask(broker, "POST /v1/events/a", json, line).status, 201U);
+  EXPECT_EQ(ask(broker, "POST /v1/events/a", lines, R"({"data":)" + line + "}").status, 201U);
+  EXPECT_EQ(ask(broker, "POST /v1/events/a?lines=data&id_from=json:/id", lines, line).status, 201U);
+  EXPECT_EQ(ask(broker, "POST /v1/batch", json, R"({"publish":[{"topic":"a","data":)" + line + "}]}").status, 201U);
+  const Reply ambiguous = ask(broker, "POST /v1/events/a?lines=data&id_from=json:/kind", lines, line);
+  EXPECT_EQ(ambiguous.status, 400U);
+  EXPECT_TRUE(ambiguous.body.contains("occurs twice")) << ambiguous.body;
+  const std::string kept = line + '\n';
+  EXPECT_EQ(ask(broker, "GET /v1/events/a", "Accept: text/plain\r\n").body, kept + kept + kept + kept);
 }
 
 TEST(HttpServer, LongPollsWaitForTheFirstEvent) {

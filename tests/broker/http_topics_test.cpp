@@ -54,7 +54,7 @@ TEST(HttpTopics, LoseTheEventsOfAKeyInStepsAndNoneInADryRun) {
   ASSERT_EQ(ask(broker, "POST /v1/events/t?key=a+b&lines=data", kJson, events + "]").status, 201U);
   ASSERT_EQ(ask(broker, "POST /v1/events/t?last=1", kJson, "2").status, 201U);
   EXPECT_EQ(ask(broker, "DELETE /v1/events/t?offset=0&dry_run=true").body,
-            "{\"topic\":\"t\",\"removed\":1,\"dry_run\":true}\n");
+            "{\"topic\":\"t\",\"removed\":1,\"copies\":0,\"dry_run\":true}\n");
   for (const std::string line : {"DELETE /v1/events/t?key=a+b&dry_run=true", "DELETE /v1/events/t?key=a%20b"}) {
     const std::string first = ask(broker, line).body;
     EXPECT_EQ(member(first, "removed"), "1000") << line;
@@ -62,7 +62,7 @@ TEST(HttpTopics, LoseTheEventsOfAKeyInStepsAndNoneInADryRun) {
     EXPECT_EQ(member(rest, "removed"), "1") << line;
     EXPECT_THAT(rest, Not(HasSubstr("next")));
   }
-  EXPECT_EQ(ask(broker, "DELETE /v1/events/t?offset=0").body, "{\"topic\":\"t\",\"removed\":0}\n");
+  EXPECT_EQ(ask(broker, "DELETE /v1/events/t?offset=0").body, "{\"topic\":\"t\",\"removed\":0,\"copies\":0}\n");
   const std::string left = ask(broker, "GET /v1/events/t?from=0").body;
   EXPECT_EQ(member(left, "offset"), "1001");
   EXPECT_THAT(left, Not(HasSubstr("gap")));
@@ -74,18 +74,33 @@ TEST(HttpTopics, LoseNoEventToARemovalThatIsRefused) {
   ASSERT_EQ(ask(broker, "PUT /v1/topics/t", kJson, R"({"compact":true})").status, 201U);
   ASSERT_EQ(ask(broker, "POST /v1/events/t?key=k", kJson, "1").status, 201U);
   for (const std::string wrong : {"t", "t?key=", "t?offset=0&key=k", "t?offset=-1", "*?offset=0", "t?key=k&partition=0",
-                                  "t?offset=0&after=e1.0.1", "t?key=k&after=1", "t?key=k&after=eother.0.1"}) {
+                                  "t?offset=0&after=e1.0.1", "t?key=k&after=1", "t?key=k&after=eother.0.1",
+                                  "t?source=", "t?header=a:", "t?header=a", "t?key=k&key=", "t?offset=0&source=s",
+                                  "t?key=k&keep_current=maybe"}) {
     EXPECT_EQ(ask(broker, "DELETE /v1/events/" + wrong).status, 400U) << wrong;
   }
-  for (const std::string missing : {"u?key=k", "t?offset=1", "t?offset=0&partition=1"}) {
+  for (const std::string missing : {"u?offset=0", "t?offset=1", "t?offset=0&partition=1"}) {
     EXPECT_EQ(ask(broker, "DELETE /v1/events/" + missing).status, 404U) << missing;
   }
   for (const std::string latest : {"offset=0", "key=k", "key=k&dry_run=true"}) {
     const Reply refused = ask(broker, "DELETE /v1/events/t?" + latest);
     EXPECT_EQ(refused.status, 409U) << latest;
     EXPECT_EQ(member(refused.body, "reason"), "latest-of-key") << latest;
+    EXPECT_EQ(member(refused.body, "topic") + member(refused.body, "key"), "tk") << latest;
   }
+  EXPECT_THAT(ask(broker, "DELETE /v1/events/*?key=k&keep_current=true").body,
+              HasSubstr(R"("current":[{"topic":"t","key":"k"}])"));
   EXPECT_EQ(ask(broker, "GET /v1/keys/t?key=k").status, 200U);
+}
+
+TEST(HttpTopics, LoseAKeyThatIsNotText) {
+  const TestBroker broker;
+  ASSERT_EQ(ask(broker, "PUT /v1/topics/t", kJson, R"({"compact":true})").status, 201U);
+  ASSERT_EQ(ask(broker, "POST /v1/batch", kJson, R"({"publish":[{"topic":"t","key_base64":"AMg=","data":1}]})").status,
+            201U);
+  EXPECT_EQ(member(ask(broker, "DELETE /v1/events/t?key=%00%C8").body, "key_base64"), "AMg=");
+  EXPECT_EQ(ask(broker, "DELETE /v1/keys/t?key=%00%C8").status, 201U);
+  EXPECT_EQ(member(ask(broker, "DELETE /v1/events/t?key=%00%C8").body, "removed"), "1");
 }
 
 TEST(HttpTopics, AreListedPageByPage) {
@@ -221,6 +236,8 @@ TEST(HttpTopics, ThatRememberForeverSaySoAndKnowIdsWhoseEventsAreGone) {
   EXPECT_EQ(ask(broker, "PUT /v1/ids/t?id=i").status, 200U) << "published before";
   EXPECT_THAT(ask(broker, "GET /metrics").body, HasSubstr("weir_forever_ids 3\n"));
   EXPECT_EQ(ask(broker, "PATCH /v1/topics/t", kJson, R"({"dedup":"retained"})").status, 200U);
+  EXPECT_EQ(ask(broker, "GET /v1/ids/t?id=i").status, 200U) << "for five minutes";
+  EXPECT_EQ(ask(broker, "PATCH /v1/topics/t", kJson, R"({"dedup":"off"})").status, 200U);
   EXPECT_EQ(ask(broker, "GET /v1/ids/t?id=i").status, 404U);
   EXPECT_EQ(ask(broker, "PATCH /v1/topics/t", kJson, R"({"dedup":"forever"})").status, 200U);
   EXPECT_EQ(ask(broker, "POST /v1/events/t?id=i", "", "1").status, 201U);
@@ -248,7 +265,7 @@ TEST(HttpTopics, WhatHasNoPlaceIsRefusedByName) {
   EXPECT_THAT(refused("[]"), HasSubstr("JSON object"));
   EXPECT_EQ(ask(broker, "PUT /v1/topics/$sys/a", kJson, "{}").status, 400U);
   EXPECT_EQ(ask(broker, "PUT /v1/topics/a?x=1", kJson, "{}").status, 400U);
-  EXPECT_EQ(ask(broker, "DELETE /v1/topics/t", kJson, "{}").status, 400U);
+  EXPECT_EQ(ask(broker, "DELETE /v1/topics/t", kJson, R"({"a":1})").status, 400U);
   EXPECT_EQ(ask(broker, "POST /v1/topics/t", kJson, "{}").status, 405U);
   EXPECT_EQ(ask(broker, "GET /v1/topics").body, "{\"topics\":[]}\n") << "nothing came of it";
 }

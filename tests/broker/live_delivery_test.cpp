@@ -45,6 +45,10 @@ class Subscriber final : public FeedTransport {
   QueueShare& queued() override { return queue; }
   void send(const Feed& /*feed*/, const Step& step) override {
     ++step_count;
+    for (const RetractionNotice& notice : step.notices) {
+      removal_count += notice.what.positions.empty() ? 1 : 0;
+      for (const std::uint64_t position : notice.what.positions) { EXPECT_TRUE(retracted.emplace(position).second); }
+    }
     if (step.removal) { ++removal_count; }
     if (step.gap) { gaps.push_back(*step.gap); }
     for (const ReadEvent& event : step.events) { got.push_back(event.position); }
@@ -69,6 +73,7 @@ class Subscriber final : public FeedTransport {
   std::set<Position> gone_at_start;     ///< behind `start`
   std::optional<std::uint64_t> credit;  ///< all that it has given
   std::vector<Position> got;
+  std::set<std::uint64_t> retracted;
   std::vector<Gap> gaps;
   std::vector<std::size_t> caught_up_after;  ///< for each `caught-up`, how many events it had by then
   int step_count = 0;
@@ -102,6 +107,7 @@ class LiveNode {
     std::size_t request = 0;
     bool leaves_batch_open = false;  ///< its index is not the last of its batch
     bool is_removed = false;
+    bool is_retracted = false;  ///< its removal has found it
   };
 
   LiveNode() {
@@ -173,9 +179,10 @@ class LiveNode {
     wire::TopicChange change{.topic = event.topic, .action = wire::TopicAction::remove_events, .settings = {}};
     change.removal.events.push_back({found.position, found.offset, values::split_partition(found.view().topic).number});
     // Its topic may expire meanwhile.
-    ASSERT_THAT(await_outcome(alone.write(change)),
-                testing::AnyOf(testing::StartsWith("unchanged"), testing::StartsWith("no_topic")));
+    const std::string outcome = await_outcome(alone.write(change));
+    ASSERT_THAT(outcome, testing::AnyOf(testing::StartsWith("unchanged"), testing::StartsWith("no_topic")));
     event.is_removed = true;
+    event.is_retracted = alone.node->state().tables().removed_events.contains(event.position);
   }
 
   ReadBatch read_page(Position after) {
@@ -198,12 +205,14 @@ class LiveNode {
   }
 
   Subscriber& subscribe(const std::vector<std::string>& patterns, From from = FromLatest{},
-                        std::optional<std::uint64_t> credit = {}, EventFilter filter = {}) {
+                        std::optional<std::uint64_t> credit = {}, EventFilter filter = {},
+                        Removals removals = Removals::ignored) {
     OpenedRead opened{.thread = thread, .plan = {}, .start = {}, .epoch = "e1"};
     opened.plan.selector = std::make_shared<const Selector>(test::selector_of(patterns));
     opened.plan.from = std::move(from);
     opened.plan.mode = Mode::stream;
     opened.plan.limit = kNoLimit;
+    opened.plan.removals = removals;
     if (filter != EventFilter{}) { opened.plan.filter = std::make_shared<const EventFilter>(std::move(filter)); }
     opened.plan.implies_until_last = opened.plan.single_topic().has_value();
     alone.node->start_read(*opened.plan.selector, opened.plan.from, [&](auto start) { opened.start = start.value(); });
@@ -337,6 +346,25 @@ TEST_F(LiveDelivery, ARemovalComesAfterTheEventsBeforeItAndCostsNoGap) {
   run();
   EXPECT_EQ(subscriber.got.size(), 2U);
   EXPECT_TRUE(subscriber.feed->is_live());
+}
+
+TEST_F(LiveDelivery, ARemovalCostsOnlyThoseWhoFollowItAStep) {
+  const Subscriber& plain = subscribe({"a/*"});
+  const Subscriber& elsewhere = subscribe({"b/*"}, FromLatest{}, {}, {}, Removals::followed);
+  const Subscriber& pattern = subscribe({"a/*"}, FromLatest{}, {}, {.keys = {"other"}}, Removals::followed);
+  const Subscriber& single = subscribe({"a/1"}, FromLatest{}, {}, {}, Removals::followed);
+  publish({{.topic = "a/1"}});
+  run();
+  const int steps = plain.step_count + elsewhere.step_count;
+  remove_event(log.back());
+  remove("a/1");
+  run();
+  EXPECT_EQ(plain.step_count + elsewhere.step_count, steps);
+  for (const Subscriber* const follower : {&pattern, &single}) {
+    EXPECT_THAT(follower->retracted, testing::ElementsAre(1U));
+    EXPECT_EQ(follower->removal_count, 1);
+    EXPECT_TRUE(follower->feed->is_live());
+  }
 }
 
 TEST_F(LiveDelivery, AThreadThatFallsBehindReadsByCursorAndJoinsAgain) {
@@ -602,6 +630,10 @@ class LiveHistory : LiveNode {
       ASSERT_FALSE(event.is_removed) << position.value;
       ASSERT_EQ(std::ranges::binary_search(subscriber.got, position), wants(subscriber, event)) << position.value;
     }
+    const bool follows = subscriber.delivery().plan().removals == Removals::followed;
+    for (const Position position : subscriber.feed->is_removed() ? std::vector<Position>() : subscriber.got) {
+      ASSERT_EQ(subscriber.retracted.contains(position.value), follows && stored_at(position).is_retracted);
+    }
     for (const Gap& gap : subscriber.gaps) { ASSERT_NE(gap.topic, kTopics.back()) << "it loses nothing"; }
   }
 
@@ -642,12 +674,13 @@ class LiveHistory : LiveNode {
                                                           {"*/1"},       {"**"}, {"a/1", "a/**"}};
     const auto& patterns = selectors.at(below(selectors.size()));
     const auto credit = below(3) == 0 ? std::optional<std::uint64_t>(below(5)) : std::nullopt;
+    const Removals removals = subscribers.size() % 3 == 1 ? Removals::followed : Removals::ignored;
     if (below(4) > 0) {
-      subscribe(patterns, FromLatest{}, credit, any_filter());
+      subscribe(patterns, FromLatest{}, credit, any_filter(), removals);
       return;
     }
     const std::set<Position> paged = read_pages();
-    Subscriber& subscriber = subscribe(patterns, FromEarliest{}, credit, any_filter());
+    Subscriber& subscriber = subscribe(patterns, FromEarliest{}, credit, any_filter(), removals);
     for (const Stored& event : log) {
       if (!paged.contains(event.position)) { subscriber.gone_at_start.insert(event.position); }
     }

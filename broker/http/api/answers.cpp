@@ -85,6 +85,10 @@ std::optional<Failure> unreleased(const wire::Claimed& claimed) {
                    .detail = "the id belongs to the event at offset " + std::to_string(claimed.original.offset.value) +
                              ", so there is nothing to release or cancel"};
   }
+  if (claimed.state == wire::ClaimState::replaced) {
+    return Failure{.kind = FailureKind::conflict,
+                   .detail = "the id belongs to a delayed event, which has no owner; cancel it without one"};
+  }
   if (claimed.state != wire::ClaimState::claimed_before) { return std::nullopt; }
   // What a topic remembers forever has an owner whom nobody can name.
   const std::string how = claimed.owner.empty() ? ", and this claim cannot be released"
@@ -172,7 +176,8 @@ std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed,
     object.raw("state", R"("published")");
     append_place(object, json, claimed.original, claim.id, epoch);
   } else if (claimed.original.is_scheduled()) {
-    object.text("state", claimed.state == wire::ClaimState::cancelled ? "cancelled" : "scheduled").text("id", claim.id);
+    const char* const ended = claimed.state == wire::ClaimState::cancelled ? "cancelled" : "replaced";
+    object.text("state", claimed.state == wire::ClaimState::scheduled ? "scheduled" : ended).text("id", claim.id);
     object.text("deliver_at", format_time(claimed.original.time_ms));
   } else {
     object.text("state", is_free(claimed) ? "released" : "claimed").text("id", claim.id);

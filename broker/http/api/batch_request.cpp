@@ -242,6 +242,15 @@ Taken take_copy(BatchRequest& batch, std::string_view text) {
   return {};
 }
 
+Taken take_if_known(BatchRequest& batch, std::string_view text) {
+  if (values::word(text) != "report") { return refuse("if_known can only be report, not " + values::quoted(text)); }
+  if (batch.atomic == Atomic::no || batch.lone_commit || batch.next) {
+    return refuse("if_known is for atomic batches with events, and without next");
+  }
+  batch.reports_known_ids = true;
+  return {};
+}
+
 enum class BatchMarks : std::uint8_t { added, omitted };
 
 std::expected<BatchRequest, Failure> build_batch(const std::vector<JsonMember>& members, std::string key,
@@ -314,7 +323,7 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
                                                  const HttpLimits& limits) {
   const auto query =
       Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next", "next_lease",
-                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace", "copy"});
+                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace", "copy", "if_known"});
   if (!query) { return refuse(query.error()); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
@@ -334,9 +343,10 @@ std::expected<BatchRequest, Failure> parse_batch(const Request& request, const L
   if (!batch) { return batch; }
   batch->timeout_ms = *timeout;
   const auto copy = query->get("copy");
-  if (auto taken = copy ? take_copy(*batch, *copy) : Taken(); !taken) {
-    return std::unexpected(std::move(taken.error()));
-  }
+  const auto if_known = query->get("if_known");
+  Taken taken = copy ? take_copy(*batch, *copy) : Taken();
+  if (taken && if_known) { taken = take_if_known(*batch, *if_known); }
+  if (!taken) { return std::unexpected(std::move(taken.error())); }
   return batch;
 }
 

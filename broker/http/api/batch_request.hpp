@@ -40,6 +40,7 @@ struct BatchRequest {
   std::string key;                               ///< its Idempotency-Key or Weir-Id; empty = none
   std::optional<ClaimQuery> next;                ///< follows the commit
   std::optional<wire::CopyTerms> copy;           ///< `bytes` do not have them yet
+  bool reports_known_ids = false;                ///< `if_known=report`
   std::uint32_t timeout_ms = 0;
   std::size_t payload_bytes = 0;
 

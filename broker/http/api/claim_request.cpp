@@ -6,7 +6,6 @@
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
-#include "broker/http/message/media_type.hpp"
 #include "values/checksum.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
@@ -119,7 +118,6 @@ std::expected<ClaimQuery, Failure> claim_of(std::string group, const std::vector
 
 std::expected<ClaimQuery, Failure> parse_claim(const Request& request, std::string group, const Lineage& lineage,
                                                const HttpLimits& limits, std::uint64_t now_ms) {
-  if (!trim(request.body).empty()) { return refuse("a claim takes no body; put its parameters into the URL"); }
   const auto query = Query::parse(
       request.query,
       {"topic", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "timeout", "data", "claim_id"},
@@ -155,7 +153,6 @@ std::expected<std::optional<ClaimQuery>, Failure> next_of(const std::vector<wire
 std::expected<ReplayRequest, Failure> parse_replay(const Request& request, std::string group,
                                                    const HttpLimits& limits) {
   if (auto checked = check_group(group); !checked) { return refuse(std::move(checked.error())); }
-  if (!trim(request.body).empty()) { return refuse("a replay takes no body; put its parameters into the URL"); }
   const auto query =
       Query::parse(request.query, {"from", "until", "topic", "key", "reason", "dry_run", "timeout", "partition"});
   if (!query) { return refuse(query.error()); }

@@ -89,7 +89,8 @@ DataMember data_member(const wire::EventView& view) {
   if (kind == PayloadKind::json) { return DataMember::json; }
   const bool is_string = noted == cloud_type::kString;
   // Payloads of types such as text/json are not checked when they are stored.
-  if (!is_string && declares_json(view.content_type) && check_json(view.body, HttpLimits{}.json_depth_max)) {
+  if (!is_string && declares_json(view.content_type) &&
+      check_json(view.body, HttpLimits{}.json_depth_max, JsonRole::payload)) {
     return DataMember::json;
   }
   return (is_string || kind == PayloadKind::text) && values::is_utf8(view.body) ? DataMember::string

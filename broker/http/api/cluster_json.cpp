@@ -201,6 +201,7 @@ std::string purged_json(const Purged& purged) {
   object.number("index", purged.index.value).raw("erased", json_array(purged.erased));
   object.raw("pending", json_array(purged.pending)).raw("unreachable", json_array(purged.unreachable));
   if (purged.bucket_by_ms) { object.text("bucket_by", format_time(*purged.bucket_by_ms)); }
+  if (!purged.bucket_keeps.empty()) { object.raw("bucket_keeps", json_array(purged.bucket_keeps)); }
   object.end();
   json += '\n';
   return json;

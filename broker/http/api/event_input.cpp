@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
-#include "broker/http/api/cloud_attribute.hpp"
 #include "broker/http/api/due_time.hpp"
+#include "broker/http/api/event_checks.hpp"
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/api/trace_headers.hpp"
 #include "broker/http/message/media_type.hpp"
@@ -16,7 +16,6 @@
 #include "broker/service/write/header_limits.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/base64.hpp"
-#include "values/percent.hpp"
 #include "values/stored_header.hpp"
 #include "values/text_file.hpp"
 #include "values/utf8.hpp"
@@ -25,36 +24,9 @@ namespace weir::broker::http {
 
 namespace {
 
-using Checked = std::expected<void, values::InputError>;
 constexpr std::string_view kJson = "application/json";
 constexpr std::string_view kText = "text/plain";
 constexpr std::string_view kOctets = "application/octet-stream";
-constexpr std::string_view kOwnHeader = "weir-h-";
-
-Checked check_text(std::string_view what, std::string_view value, std::size_t bytes_max) {
-  if (value.empty() || value.size() > bytes_max) {
-    return std::unexpected(
-        values::over_limit(std::string(what) + " must have 1 to " + std::to_string(bytes_max) + " bytes"));
-  }
-  if (!values::is_utf8(value)) { return std::unexpected(std::string(what) + " is not UTF-8"); }
-  return {};
-}
-
-/// `event`: an EventInput or a wire::EventView.
-Checked check_id_and_source(const auto& event, const HttpLimits& limits) {
-  if (!event.id.empty()) {
-    if (auto checked = check_text("the event id", event.id, limits.id_bytes_max); !checked) { return checked; }
-  }
-  if (!event.source.empty()) {
-    if (auto checked = check_text("the source", event.source, kSourceBytesMax); !checked) { return checked; }
-  }
-  return {};
-}
-
-Checked check_identity(const EventInput& event, const HttpLimits& limits) {
-  if (auto checked = check_id_and_source(event, limits); !checked || event.key.empty()) { return checked; }
-  return check_text("the key", event.key, kKeyBytesMax);
-}
 
 Checked check_key_bytes(std::string_view key) {
   if (key.size() <= kKeyBytesMax) { return {}; }
@@ -69,98 +41,8 @@ Checked check_header(std::string_view name, std::string_view value) {
   return {};
 }
 
-bool has_header(const auto& headers, std::string_view wanted) {
-  return std::ranges::any_of(headers, [wanted](const auto& header) {
-    const auto& [name, value] = header;
-    return name == wanted;
-  });
-}
-
 std::unexpected<std::string> occurs_twice(std::string_view name) {
   return std::unexpected("the stored header '" + std::string(name) + "' occurs twice");
-}
-
-/// CloudEvents headers are percent-encoded, and may be quoted (HTTP binding §3.1.3.2).
-std::string cloud_event_value(const Request& request, std::string_view value) {
-  const std::string text = request.field("ce-specversion") ? unquoted_header_value(value) : std::string(value);
-  return values::percent_decoded(text).value_or(text);
-}
-
-/// Takes the first of ?id=, Weir-Id, Idempotency-Key and ce-id.
-Checked take_id(EventInput& event, const Request& request, const Query& query) {
-  std::optional<std::string> id;
-  if (const auto value = query.get_text("id")) {
-    id = *value;
-  } else if (const auto header = request.field("weir-id")) {
-    id = *header;
-  } else if (const auto quoted = request.field("idempotency-key")) {
-    id = unquoted_key(*quoted);
-  } else if (const auto cloud = request.field("ce-id")) {
-    id = cloud_event_value(request, *cloud);
-  }
-  if (id && id->empty()) { return std::unexpected("the event id is empty; leave it out to publish without one"); }
-  event.id = id.value_or("");
-  return {};
-}
-
-/// True for a CloudEvents attribute that is the event's id, source or key already, or that readers get anew. One that
-/// gave way to another parameter or header is stored like any other, so that nothing is lost.
-bool is_in_event(const Request& request, const Field& field, const EventInput& event) {
-  if (field.name == "ce-specversion" || is_set_by_broker(std::string_view(field.name).substr(3))) { return true; }
-  if (field.name == "ce-id") { return cloud_event_value(request, field.value) == event.id; }
-  if (field.name == "ce-source") { return cloud_event_value(request, field.value) == event.source; }
-  return field.name == "ce-partitionkey" && !event.key.empty() && cloud_event_value(request, field.value) == event.key;
-}
-
-/// Requires the event's id, source and key.
-Checked take_headers(EventInput& event, const Request& request, const SenderOptions& senders) {
-  const bool is_cloud_event = request.field("ce-specversion").has_value();
-  for (const Field& field : request.fields) {
-    Checked taken;
-    if (field.name.starts_with(kOwnHeader)) {
-      taken = add_header(event, field.name.substr(kOwnHeader.size()), field.value);
-    } else if (field.name == "traceparent" && passes_on_trace(request)) {
-      taken = add_header(event, field.name, field.value);
-    } else if (field.name.starts_with("ce-") && !is_in_event(request, field, event)) {
-      std::string value = cloud_event_value(request, field.value);
-      if (is_cloud_event) { taken = check_attribute(std::string_view(field.name).substr(3), value); }
-      if (taken) { taken = add_header(event, field.name, std::move(value)); }
-    }
-    if (!taken) { return taken; }
-  }
-  for (const std::string& name : senders.keep) {
-    const auto value = request.list(name);
-    if (!value || has_header(event.headers, name)) { continue; }
-    if (auto added = add_header(event, name, *value); !added) { return added; }
-  }
-  take_trace_state(event, request);
-  return {};
-}
-
-/// Takes the first of ?source= and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, a delay, marks, and the
-/// headers.
-Checked take_shared(EventInput& event, const Request& request, const Query& query, const HttpLimits& limits,
-                    const SenderOptions& senders) {
-  if (const auto source = query.get_text("source")) {
-    event.source = *source;
-  } else if (const auto cloud = request.field("ce-source")) {
-    event.source = cloud_event_value(request, *cloud);
-  }
-  if (const auto key = query.get_text("key")) {
-    event.key = *key;
-  } else if (const auto header = request.field("weir-key")) {
-    event.key = *header;
-  } else if (const auto cloud = request.field("ce-partitionkey")) {
-    event.key = cloud_event_value(request, *cloud);
-  }
-  if (auto checked = check_identity(event, limits); !checked) { return checked; }
-  const auto deliver_at = query.get("deliver_at");
-  auto due = parse_due(query.get("delay") || deliver_at ? query.get("delay") : request.field("weir-delay"), deliver_at);
-  if (!due) { return std::unexpected(std::move(due.error())); }
-  event.due = *std::move(due);
-  if (auto taken = take_marks(event.marks, query); !taken) { return taken; }
-  event.may_differ = senders.has(wire::SenderFlag::reuse_is_duplicate);
-  return take_headers(event, request, senders);
 }
 
 std::expected<std::string, std::string> text_member(std::string_view name, std::string_view value) {
@@ -198,7 +80,7 @@ Checked take_json_headers(EventInput& event, std::string_view value) {
 
 /// Clients that publish a file line by line send a line that is not JSON as base64.
 Checked check_encoded_json(std::string_view text, std::size_t depth_max) {
-  auto fault = find_json_fault(text, depth_max);
+  auto fault = find_json_fault(text, depth_max, JsonRole::payload);
   if (!fault) { return {}; }
   if (fault->kind == JsonFaultKind::cut && !text.empty()) {
     fault->text += "; if it is a line of a file, jq -c . writes each value on one line";
@@ -388,19 +270,6 @@ wire::EventView EventInput::view() const {
   return in_envelope(std::move(view), due);
 }
 
-std::string unquoted_key(std::string_view value) {
-  if (!value.starts_with('"')) { return std::string(value); }
-  std::string text;
-  std::size_t i = 1;
-  for (; i < value.size() && value[i] != '"'; ++i) {
-    if (value[i] == '\\' && i + 1 < value.size()) { ++i; }
-    text += value[i];
-  }
-  const std::string_view behind = trim(value.substr(std::min(i + 1, value.size())));
-  const bool ends = i < value.size() && (behind.empty() || behind.starts_with(';'));
-  return ends ? text : std::string(value);
-}
-
 std::expected<void, values::InputError> check_event(const wire::EventView& event, CheckedType& type,
                                                     const HttpLimits& limits) {
   if (auto checked = check_id_and_source(event, limits); !checked) { return checked; }
@@ -413,29 +282,8 @@ std::expected<void, values::InputError> check_event(const wire::EventView& event
     type.text = event.content_type;
     type.is_json = payload_kind(event.content_type) == PayloadKind::json;
   }
-  if (type.is_json) { return check_json(event.body, limits.json_depth_max); }
+  if (type.is_json) { return check_json(event.body, limits.json_depth_max, JsonRole::payload); }
   return {};
-}
-
-std::expected<EventInput, values::InputError> event_fields(const Request& request, const Query& query,
-                                                           const HttpLimits& limits, const SenderOptions& senders,
-                                                           std::string id) {
-  EventInput event;
-  event.id = std::move(id);
-  Checked taken;
-  if (event.id.empty()) { taken = take_id(event, request, query); }
-  if (taken) { taken = take_shared(event, request, query, limits, senders); }
-  if (!taken) { return std::unexpected(std::move(taken.error())); }
-  return event;
-}
-
-std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Query& query,
-                                                            const HttpLimits& limits, const SenderOptions& senders) {
-  EventInput shared;
-  if (auto taken = take_shared(shared, request, query, limits, senders); !taken) {
-    return std::unexpected(std::move(taken.error()));
-  }
-  return shared;
 }
 
 std::expected<void, values::InputError> take_body(EventInput& event, std::string_view content_type,
@@ -443,7 +291,7 @@ std::expected<void, values::InputError> take_body(EventInput& event, std::string
   event.body = body;
   const std::string_view json = body.substr(values::mark_size(body));
   if (is_untyped(content_type)) {
-    if (check_json(json, json_depth_max)) {
+    if (check_json(json, json_depth_max, JsonRole::payload)) {
       event.content_type = kJson;
       event.body = json;
     } else {
@@ -454,7 +302,7 @@ std::expected<void, values::InputError> take_body(EventInput& event, std::string
   event.content_type = content_type;
   if (payload_kind(content_type) != PayloadKind::json) { return {}; }
   event.body = json;
-  auto fault = find_json_fault(json, json_depth_max);
+  auto fault = find_json_fault(json, json_depth_max, JsonRole::payload);
   if (!fault) { return {}; }
   if (fault->kind == JsonFaultKind::followed) { fault->text += "; to send many events, use application/x-ndjson"; }
   return std::unexpected(fault->error());

@@ -26,6 +26,8 @@ CauseText cause_text(LossCause cause) {
       return {.name = "compaction", .phrase = "tombstones of deleted keys, which compaction has removed"};
     case LossCause::expired:
       return {.name = "expired", .phrase = "removed when the topic expired"};
+    case LossCause::removals:
+      return {.name = "removals", .phrase = "perhaps removed"};
     case LossCause::unknown:
       break;
   }
@@ -62,6 +64,10 @@ std::vector<Fact> gap_facts(const Gap& gap) {
 }  // namespace
 
 std::string gap_detail(const Gap& gap) {
+  if (gap.cause == LossCause::removals) {
+    return "removals from '" + std::string(values::whole_topic(gap.topic)) +
+           "' may have been missed, as their records are no longer kept";
+  }
   const std::string what = " of " + partition_text(gap.topic) + " were " + std::string(cause_text(gap.cause).phrase);
   if (!gap.positions) {
     return "offsets " + std::to_string(gap.from.value) + " to " + std::to_string(gap.to.value) + what;
@@ -98,6 +104,32 @@ std::string removed_members(std::string_view topic, LossCause cause) {
   add_topic_facts(facts, values::whole_topic(topic));
   facts.push_back({"cause", std::string(cause_text(cause).name)});
   return facts_json(facts);
+}
+
+std::string_view notice_name(const RetractionNotice& notice) {
+  return notice.what.kind == Retraction::Kind::events ? "retracted" : "removed";
+}
+
+std::string notice_members(const RetractionNotice& notice, std::string_view epoch) {
+  const auto list_of = [](const std::vector<std::uint64_t>& numbers) {
+    std::string list = "[";
+    for (const std::uint64_t number : numbers) {
+      list.append(list.size() > 1 ? "," : "").append(std::to_string(number));
+    }
+    return list + ']';
+  };
+  const Retraction& what = notice.what;
+  std::string json;
+  JsonObject object(json);
+  append_topic(object, what.topic);
+  if (what.kind == Retraction::Kind::events) {
+    object.raw("offsets", list_of(what.offsets)).raw("positions", list_of(what.positions));
+  } else {
+    const bool has_expired = what.kind == Retraction::Kind::expired_topic;
+    object.text("cause", cause_text(has_expired ? LossCause::expired : LossCause::deleted).name);
+  }
+  object.text_or_null("cursor", notice.after ? format_cursor(epoch, *notice.after, notice.context) : "");
+  return json.substr(1);
 }
 
 std::string claim_gap_json(const RemovedRange& range) {

@@ -19,6 +19,9 @@ namespace weir::broker::http {
 [[nodiscard]] std::string gap_members(const Gap& gap, std::string_view epoch);
 /// The same for its `removed` message. `topic` may name a partition.
 [[nodiscard]] std::string removed_members(std::string_view topic, LossCause cause);
+/// The name and the members of the control message for a reader that follows removals.
+[[nodiscard]] std::string_view notice_name(const RetractionNotice& notice);
+[[nodiscard]] std::string notice_members(const RetractionNotice& notice, std::string_view epoch);
 /// The `gap` of a claim, as a JSON object.
 [[nodiscard]] std::string claim_gap_json(const RemovedRange& range);
 

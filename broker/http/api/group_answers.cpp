@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/core/state/tables/groups/groups.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/gap_text.hpp"
 #include "broker/http/api/group_request.hpp"
@@ -65,6 +66,26 @@ std::string patterns_json(const std::vector<std::string>& patterns) {
     append_json_string(json, pattern);
   }
   return json + ']';
+}
+
+std::string group_settings_json(const GroupInfo& group) {
+  std::string json;
+  JsonObject object(json);
+  object.raw("patterns", patterns_json(group.patterns));
+  if (const auto& [max_deliveries, topic] = group.dead_letters; max_deliveries != 0) {
+    object.number("max_deliveries", max_deliveries).text("dead_letter", topic);
+  }
+  if (group.order.lanes != 0) { object.text("order", order_text(group.order.by)).number("lanes", group.order.lanes); }
+  object.end();
+  return json;
+}
+
+std::string passed_json(const PassedEvent& event) {
+  std::string json;
+  JsonObject object(json);
+  append_topic(object, event.topic);
+  object.number("offset", event.offset.value).end();
+  return json;
 }
 
 Response other_answer() {
@@ -244,6 +265,33 @@ Response group_response(const wire::GroupChange& asked, const wire::Outcome& out
   return response;
 }
 
+std::string plan_json(const GroupPlan& plan) {
+  GroupInfo after = plan.before.value_or(GroupInfo{});
+  if (!plan.change.patterns.empty()) { after.patterns = plan.change.patterns; }
+  after.dead_letters = plan.change.dead_letters.value_or(after.dead_letters);
+  after.order = order_after(plan.change, after.order);
+  std::string json;
+  JsonObject object(json);
+  object.raw("dry_run", "true").raw("before", plan.before ? group_settings_json(*plan.before) : "null");
+  object.raw("after", group_settings_json(after));
+  if (plan.passes) { object.raw("passes", passed_json(*plan.passes)); }
+  if (plan.drops) { object.raw("drops", passed_json(*plan.drops)); }
+  object.end();
+  return json + '\n';
+}
+
+Failure passes_event(const std::string& group, const PassedEvent& event) {
+  const std::string topic(values::whole_topic(event.topic));
+  return Failure{.kind = FailureKind::conflict,
+                 .detail = "group '" + group + "' is already past retained events of '" + topic + "', such as offset " +
+                           std::to_string(event.offset.value) +
+                           ", and would never deliver them; nothing was changed: give that topic a group of its own, "
+                           "or accept this with \"skip\":true",
+                 .reason = values::Reason::passes_events}
+      .with("topic", topic)
+      .with("offset", event.offset.value);
+}
+
 std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch) {
   if (!leased || !*leased) { return "null"; }
   const auto& [claimed, range] = **leased;
@@ -253,6 +301,9 @@ std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::st
       .text("lease", format_lease(claimed.lease))
       .number("generation", claimed.generation);
   object.text("expires", format_time(claimed.expires_ms)).number("deliveries", claimed.deliveries);
+  if (asked.begin.patterns.empty() && claimed.handed_out) {
+    object.raw("patterns", patterns_json(claimed.handed_out->patterns));
+  }
   if (range.gap) { object.raw("gap", claim_gap_json(*range.gap)); }
   object.raw("events", "[");
   for (const ReadEvent& event : range.events) {

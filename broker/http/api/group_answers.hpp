@@ -13,6 +13,7 @@
 #include "broker/http/api/event_json.hpp"
 #include "broker/http/message/response.hpp"
 #include "broker/service/groups/claim.hpp"
+#include "broker/service/groups/declaration.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker::http {
@@ -29,6 +30,11 @@ namespace weir::broker::http {
 /// Answers a change of a group: 201, 200, or the problem that matches the outcome. `gap`: Resolution::gap.
 [[nodiscard]] Response group_response(const wire::GroupChange& asked, const wire::Outcome& outcome,
                                       std::string_view epoch, const std::optional<RemovedRange>& gap = {});
+
+/// The response to a dry run.
+[[nodiscard]] std::string plan_json(const GroupPlan& plan);
+/// The 409 for a PUT whose added topics have this event before the group's place.
+[[nodiscard]] Failure passes_event(const std::string& group, const PassedEvent& event);
 
 /// The lease with its events; `null` if there is none.
 [[nodiscard]] std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch);

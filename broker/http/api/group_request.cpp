@@ -20,8 +20,8 @@ namespace weir::broker::http {
 
 namespace {
 
-/// The nesting of a body: an object of strings, with an array of patterns in it.
-constexpr std::size_t kDepthMax = 2;
+/// As deep as the response to a GET, so that one which is sent back is told what it should leave out.
+constexpr std::size_t kDepthMax = 3;
 
 constexpr std::string_view kStartForms =
     "a group can start at earliest, latest, a cursor, or a time (2026-11-20T08:00:00Z or 1h), not at ";
@@ -156,7 +156,10 @@ std::expected<wire::GroupOrder, Failure> order_in_body(std::string_view order, s
   const bool has_lanes = !lanes.empty() && json_kind(lanes) != JsonKind::null;
   if (!order.empty() && json_kind(order) == JsonKind::null && !has_lanes) { return wire::GroupOrder{}; }
   const bool is_text = !order.empty() && json_kind(order) == JsonKind::string;
-  return order_of(is_text ? json_unquoted(order) : std::string(order), has_lanes ? std::optional(lanes) : std::nullopt);
+  auto parsed =
+      order_of(is_text ? json_unquoted(order) : std::string(order), has_lanes ? std::optional(lanes) : std::nullopt);
+  if (parsed && !has_lanes && !lanes.empty()) { parsed->lanes = wire::kLanesDefault; }
+  return parsed;
 }
 
 /// The members of a PUT that belong together, by name.
@@ -177,7 +180,7 @@ std::expected<void, Failure> take_settings(GroupPut& put, GroupMembers settings)
     auto place = place_of(settings["offset"], settings["topic"]);
     if (!place) { return std::unexpected(std::move(place.error())); }
     if (put.change.start != wire::GroupStart::keep) {
-      return refuse("a group continues at a 'cursor' or at an 'offset'");
+      return refuse("a PUT has only one of 'from', 'cursor' and 'offset'");
     }
     const auto partition = parse_partition(settings.contains("partition") ? settings["partition"] : "0");
     if (!partition) { return refuse(partition.error()); }
@@ -282,25 +285,31 @@ std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::st
   for (const JsonMember& member : *members) {
     if (member.name == "pattern" || member.name == "patterns") {
       if (auto taken = take_patterns(change.patterns, member); !taken) { return std::unexpected(taken.error()); }
-    } else if (member.name == "cursor") {
-      if (json_kind(member.value) != JsonKind::string) { return refuse("'cursor' must be a string"); }
+    } else if (member.name == "cursor" || member.name == "from") {
+      if (json_kind(member.value) != JsonKind::string) { return refuse("'" + member.name + "' must be a string"); }
+      if (change.start != wire::GroupStart::keep) {
+        return refuse("a PUT has only one of 'from', 'cursor' and 'offset'");
+      }
       auto taken = take_start(change, json_unquoted(member.value), lineage, now_ms);
       if (!taken) { return std::unexpected(taken.error()); }
+      change.start_if_new = member.name == "from" && !none_match;
+    } else if (member.name == "skip") {
+      if (json_kind(member.value) != JsonKind::boolean) { return refuse("'skip' must be true or false"); }
+      put.skips = member.value == "true";
     } else if (member.name == "max_deliveries" || member.name == "dead_letter" || member.name == "offset" ||
                member.name == "topic" || member.name == "partition" || member.name == "order" ||
                member.name == "lanes") {
       others[member.name] = member.value;
     } else {
       return refuse(values::unknown_member(
-          member.name,
-          "the body has an unknown member '" + member.name +
-              "'; the known members are pattern, patterns, cursor, offset, topic, partition, order, lanes, "
-              "max_deliveries and dead_letter"));
+          member.name, "the body has an unknown member '" + member.name +
+                           "'; the settings are pattern or patterns, from, skip, order, lanes, max_deliveries and "
+                           "dead_letter, while cursor, or offset with topic and partition, move the group"));
     }
   }
   if (auto taken = take_settings(put, std::move(others)); !taken) { return std::unexpected(std::move(taken.error())); }
-  if (change.patterns.empty() && change.start == wire::GroupStart::keep && !put.from && !change.dead_letters &&
-      !change.order) {
+  if (change.patterns.empty() && (change.start == wire::GroupStart::keep || change.start_if_new) && !put.from &&
+      !change.dead_letters && !change.order) {
     return refuse(R"(set what the group reads, {"pattern":"orders/**"}, or where it continues, {"cursor":"earliest"})");
   }
   if (change.patterns.empty() && none_match) { return refuse("a new group needs its 'pattern'"); }

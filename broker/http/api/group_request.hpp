@@ -53,8 +53,10 @@ struct EventPlace {
 struct GroupPut {
   wire::GroupChange change;
   std::optional<EventPlace> from;  ///< if set, the group continues with this event
+  bool skips = false;              ///< GroupDeclaration::skips
 };
-/// Parses {"pattern":"orders/**"} or {"patterns":[…]}, {"cursor":…}, which is a cursor, earliest, latest or a time, or
+/// Parses {"pattern":"orders/**"} or {"patterns":[…]}, {"from":…} or {"cursor":…}, which is a cursor, earliest, latest
+/// or a time, or
 /// {"offset":42,"topic":"orders/new"}, and {"max_deliveries":5,"dead_letter":"orders-dead"}, and
 /// {"order":"key","lanes":64}.
 [[nodiscard]] std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group,

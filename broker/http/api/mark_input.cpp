@@ -76,12 +76,15 @@ std::expected<void, std::string> take_mark(MarkInput& marks, const JsonMember& m
   return parse_mark(marks, member.name, member.value);
 }
 
-std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query) {
-  for (const Query::Parameter& parameter : query.parameters()) {
-    if (!is_mark_member(parameter.name)) { continue; }
-    if (auto parsed = parse_mark(marks, parameter.name, parameter.value); !parsed) { return parsed; }
-  }
-  return {};
+std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query, std::optional<std::string_view> ttl,
+                                            std::optional<std::string_view> last) {
+  const auto take = [&](const char* name, std::optional<std::string_view> text) {
+    if (const auto parameter = query.get(name)) { text = parameter; }
+    return text ? parse_mark(marks, name, *text) : std::expected<void, std::string>();
+  };
+  if (auto taken = take("ttl", ttl); !taken) { return taken; }
+  if (auto taken = take("last", last); !taken) { return taken; }
+  return take("replace", std::nullopt);
 }
 
 std::expected<void, std::string> check_marks(const wire::EventView& event) {

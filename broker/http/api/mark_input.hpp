@@ -28,7 +28,10 @@ struct MarkInput {
 [[nodiscard]] bool is_mark_member(std::string_view name);
 /// Requires is_mark_member(). Null changes nothing.
 [[nodiscard]] std::expected<void, std::string> take_mark(MarkInput& marks, const JsonMember& member);
-[[nodiscard]] std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query);
+/// `ttl` and `last`: the values of the headers, which give way to the parameters.
+[[nodiscard]] std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query,
+                                                          std::optional<std::string_view> ttl,
+                                                          std::optional<std::string_view> last);
 
 /// Checks that the marks of an event or envelope are well-formed, and fit the event and each other.
 [[nodiscard]] std::expected<void, std::string> check_marks(const wire::EventView& event);

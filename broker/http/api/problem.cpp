@@ -39,6 +39,7 @@ constexpr auto kMappings = std::to_array<Mapping>({
     {FailureKind::expectation_failed, 412, "expectation-failed", "Expectation failed"},
     {FailureKind::gap, 410, "gap", "Events are gone"},
     {FailureKind::epoch_changed, 410, "epoch-changed", "This cursor belongs to another epoch"},
+    {FailureKind::offset_out_of_range, 416, "offset-out-of-range", "This offset is beyond the end"},
     {FailureKind::quota, 429, "quota", "Quota"},
     {FailureKind::quota_exceeded, 429, "quota-exceeded", "Quota exceeded"},
     {FailureKind::rate_limited, 429, "rate-limited", "Rate limit exceeded"},
@@ -51,6 +52,7 @@ constexpr auto kMappings = std::to_array<Mapping>({
     {FailureKind::behind, 503, "behind", "This node is behind"},
     {FailureKind::unfit, 503, "unfit", "This node cannot serve"},
     {FailureKind::bucket_unavailable, 503, "bucket-unavailable", "The bucket is unavailable"},
+    {FailureKind::more_topics, 503, "more-topics", "The group has more topics"},
     {FailureKind::older_members, 503, "older-members", "Not all members know this yet"},
     {FailureKind::outcome_unknown, 504, "outcome-unknown", "Outcome unknown"},
 });
@@ -66,6 +68,9 @@ struct ReasonName {
 constexpr auto kReasonNames = std::to_array<ReasonName>({
     {.reason = values::Reason::dedup_off, .name = "dedup-off"},
     {.reason = values::Reason::latest_of_key, .name = "latest-of-key"},
+    {.reason = values::Reason::stale_member, .name = "stale"},
+    {.reason = values::Reason::more_topics, .name = "more-topics"},
+    {.reason = values::Reason::passes_events, .name = "passes-events"},
     {.reason = values::Reason::unknown_route, .name = "unknown-route"},
     {.reason = values::Reason::unknown_op, .name = "unknown-op"},
     {.reason = values::Reason::unknown_parameter, .name = "unknown-parameter", .has_unknown_name = true},

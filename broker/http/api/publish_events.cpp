@@ -79,9 +79,9 @@ class EventAdder {
   /// Calls `add_one(line, number)` for each line that is not blank, until it fails or no more events fit.
   template <class AddLine>
   Added for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one);
-  /// The same for the elements of an array. `depth_max`: if set, each is checked for valid JSON first.
+  /// The same for the elements of an array. `unchecked`: if set, each is checked for valid JSON first.
   template <class AddElement>
-  Added for_each_element(const Elements& elements, std::optional<std::size_t> depth_max, AddElement add_one);
+  Added for_each_element(const Elements& elements, std::optional<JsonRole> unchecked, AddElement add_one);
   /// The elements of an array that is not valid JSON, if the request is not atomic and they can be told apart.
   [[nodiscard]] std::optional<Elements> unchecked_elements(std::string_view array) const;
   Added add_line(std::string_view line, std::uint32_t number);
@@ -107,7 +107,7 @@ std::string_view EventAdder::json_in(const EventInput& event) const {
   const auto is_in_json = [](const IdPlace& place) { return !place.steps.empty(); };
   if (kind != PayloadKind::text || std::ranges::none_of(senders_.id_from, is_in_json)) { return {}; }
   const std::string_view text = event.body.substr(values::mark_size(event.body));
-  return find_json_fault(text, limits_.json_depth_max) ? std::string_view{} : text;
+  return find_json_fault(text, limits_.json_depth_max, JsonRole::payload) ? std::string_view{} : text;
 }
 
 EventAdder::Id EventAdder::named_id(std::string_view sent) const {
@@ -272,10 +272,12 @@ Added EventAdder::for_each_line(std::string_view text, values::LineSyntax syntax
 }
 
 template <class AddElement>
-Added EventAdder::for_each_element(const Elements& elements, std::optional<std::size_t> depth_max, AddElement add_one) {
+Added EventAdder::for_each_element(const Elements& elements, std::optional<JsonRole> unchecked, AddElement add_one) {
+  // A payload is nested one level deep in its envelope.
+  const std::size_t depth_max = limits_.json_depth_max + (unchecked == JsonRole::envelope ? 1 : 0);
   std::uint32_t number = 0;
   for (const std::string_view value : elements) {
-    auto fault = depth_max ? find_json_fault(value, *depth_max) : std::nullopt;
+    auto fault = unchecked ? find_json_fault(value, depth_max, *unchecked) : std::nullopt;
     Added added = fault ? reject(++number, bad_request(fault->error())) : add_one(value, ++number);
     if (!added || !builder_.fits()) { return added; }
   }
@@ -339,7 +341,7 @@ Added EventAdder::add_payloads() {
   if (Added begun = begin_several(); !begun) { return begun; }
   const std::string_view all = std::string_view(request_.body).substr(values::mark_size(request_.body));
   if (!has_lines && (is_json || type.empty())) {
-    const auto fault = find_json_fault(all, limits_.json_depth_max + 1);
+    const auto fault = find_json_fault(all, limits_.json_depth_max + 1, JsonRole::payload);
     const bool is_array = json_kind(all) == JsonKind::array;
     const auto add_one = [this](std::string_view value, std::uint32_t number) {
       return add_payload(value, number, "application/json");
@@ -350,13 +352,13 @@ Added EventAdder::add_payloads() {
     }
     if (is_json && is_array && fault->kind != JsonFaultKind::followed) {
       const auto elements = unchecked_elements(all);
-      return elements ? for_each_element(*elements, limits_.json_depth_max, add_one) : refuse(fault->error());
+      return elements ? for_each_element(*elements, JsonRole::payload, add_one) : refuse(fault->error());
     }
   }
   const auto syntax =
       values::is_table(media_type(type).value_or("")) ? values::LineSyntax::table : values::LineSyntax::text;
   const Added added = for_each_line(all, syntax, [&](std::string_view line, std::uint32_t number) -> Added {
-    auto fault = is_json ? find_json_fault(line, limits_.json_depth_max) : std::nullopt;
+    auto fault = is_json ? find_json_fault(line, limits_.json_depth_max, JsonRole::payload) : std::nullopt;
     if (fault) { return reject(number, bad_line(*std::move(fault), trim(line))); }
     return add_payload(is_json ? trim(line) : line, number, type);
   });
@@ -375,9 +377,7 @@ Added EventAdder::add_cloud_batch() {
   };
   // The payload is nested two levels deep: in the event and in the array.
   if (auto checked = check_json(body, limits_.json_depth_max + 2); !checked) {
-    if (auto elements = unchecked_elements(body)) {
-      return for_each_element(*elements, limits_.json_depth_max + 1, add_one);
-    }
+    if (auto elements = unchecked_elements(body)) { return for_each_element(*elements, JsonRole::envelope, add_one); }
     return refuse(std::move(checked.error()));
   }
   if (json_kind(body) != JsonKind::array) {
@@ -394,7 +394,7 @@ bool is_one_event(const PublishBody& body) {
     return payload_kind(type) == PayloadKind::binary;
   }
   const std::string_view json = std::string_view(body.request.body).substr(values::mark_size(body.request.body));
-  return !find_json_fault(json, body.limits.json_depth_max) && json_kind(json) != JsonKind::array;
+  return !find_json_fault(json, body.limits.json_depth_max, JsonRole::payload) && json_kind(json) != JsonKind::array;
 }
 
 Added add_body(EventAdder& adder, const PublishBody& body) {

@@ -1,6 +1,5 @@
 #include "broker/http/api/pull_body.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/http/api/cloud_event.hpp"
@@ -15,17 +14,16 @@ namespace weir::broker::http {
 
 namespace {
 
-/// Ids and keys can be any UTF-8, but header values cannot. A value that does not fit is omitted, not altered.
-void add_if_printable(Response& response, std::string_view name, std::string_view value) {
-  const auto printable = [](char c) { return c > 0x20 && c < 0x7f; };
-  if (!value.empty() && std::ranges::all_of(value, printable)) { response.add_header(name, value); }
+/// Ids and keys can have any bytes, but header values cannot.
+void add_encoded(Response& response, std::string_view name, std::string_view value) {
+  if (!value.empty()) { response.add_header(name, header_value(value)); }
 }
 
 void add_shown_marks(Response& response, const ShownMarks& marks) {
   if (marks.is_last) { response.add_header("Weir-Last", "true"); }
   if (marks.ttl_ms != 0) { response.add_header("Weir-Ttl", values::show_age(marks.ttl_ms)); }
   if (marks.batch_id.empty()) { return; }
-  response.add_header("Weir-Batch", std::string(marks.batch_id) + ' ' + std::to_string(marks.batch_index) + ' ' +
+  response.add_header("Weir-Batch", header_value(marks.batch_id) + ' ' + std::to_string(marks.batch_index) + ' ' +
                                         std::to_string(marks.batch_size));
 }
 
@@ -42,16 +40,17 @@ void PullBody::add_octets(const ReadEvent& event) {
   // Not sent as Content-Type, so that published bytes cannot run as a page of this origin.
   exact_.add_header("Weir-Content-Type", view.content_type);
   exact_.add_header("Weir-Topic", header_value(view.topic));
-  add_if_printable(exact_, "Weir-Created", shown.created);
-  add_if_printable(exact_, "Weir-Id", view.id);
-  add_if_printable(exact_, "Weir-Key", view.key);
+  add_encoded(exact_, "Weir-Created", shown.created);
+  add_encoded(exact_, "Weir-Id", view.id);
+  add_encoded(exact_, "Weir-Key", view.key);
   add_shown_marks(exact_, shown.marks);
   for (const wire::Header& header : view.headers) {
-    const bool is_attribute = header.name.starts_with("ce-");
-    const std::string name =
-        (is_attribute || header.name == "traceparent" || header.name == "tracestate" ? "" : "Weir-H-") +
-        std::string(header.name);
-    exact_.add_header(name, is_attribute ? header_value(header.value) : std::string(header.value));
+    if (header.name == "traceparent" || header.name == "tracestate") {
+      exact_.add_header(header.name, header.value);
+    } else {
+      exact_.add_header((header.name.starts_with("ce-") ? "" : "Weir-H-") + std::string(header.name),
+                        header_value(header.value));
+    }
   }
 }
 
@@ -98,7 +97,9 @@ void PullBody::finish(Response& response, const End& end) {
   response.body += text_;
   response.body += ']';
   object.number_or_null("next", end.next.transform([](Offset offset) { return offset.value; }));
-  object.text_or_null("cursor", end.cursor).raw("up_to_date", end.up_to_date ? "true" : "false").end();
+  object.text_or_null("cursor", end.cursor).raw("up_to_date", end.up_to_date ? "true" : "false");
+  if (end.is_stale) { object.raw("stale", "true"); }
+  object.end();
   response.body += '\n';
 }
 

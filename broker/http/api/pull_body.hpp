@@ -30,6 +30,7 @@ class PullBody {
     std::string_view cursor;     ///< empty if no cursor tells where to continue
     std::optional<Offset> next;  ///< only for a single topic
     bool up_to_date = false;
+    bool is_stale = false;
   };
   /// Sets the type and body of `response`. An event sent as exact bytes also gets the headers that describe it.
   void finish(Response& response, const End& end);

@@ -178,6 +178,17 @@ Taken take_preference(ReadQuery& plan, const Request& request, const Query& quer
   return {};
 }
 
+Taken take_removals(ReadQuery& plan, const Query& query) {
+  const auto follows = values::parse_bool(query.get("removals").value_or("false"));
+  if (!follows) { return refuse("removals must be " + follows.error()); }
+  if (!*follows) { return {}; }
+  if (plan.mode != Mode::stream || plan.format == Format::text) {
+    return refuse("removals=1 needs a stream with control messages: follow=1 in ndjson, SSE or a WebSocket");
+  }
+  plan.removals = Removals::followed;
+  return {};
+}
+
 Taken take_sizes(ReadQuery& plan, const Query& query) {
   const bool is_endless = plan.mode == Mode::stream || plan.mode == Mode::replay;
   plan.limit = is_endless ? kNoLimit : kPullEventsDefault;
@@ -199,16 +210,15 @@ Taken take_sizes(ReadQuery& plan, const Query& query) {
   return {};
 }
 
-Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits) {
+Taken take_choices(ReadQuery& plan, const Request& request, const Query& query, const HttpLimits& limits) {
   const auto data = query.get("data");
   if (data && *data != "base64") { return refuse("data= can only be base64"); }
   if (data) { plan.data = DataForm::base64; }
   if (const auto text = query.get("consistency")) {
-    const std::string consistency = values::word(*text);
-    if (consistency != "committed" && consistency != "linear") {
-      return refuse("consistency must be committed or linear, not " + values::quoted(*text));
-    }
-    if (consistency == "linear") { plan.consistency = Consistency::linear; }
+    const auto consistency = parse_consistency(*text);
+    if (!consistency) { return std::unexpected(consistency.error()); }
+    // A node that is current serves such a read like any other.
+    if (*consistency != Consistency::stale || request.is_stale) { plan.consistency = *consistency; }
   }
   if (const auto text = query.get("missing")) {
     const std::string missing = values::word(*text);
@@ -233,6 +243,14 @@ Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits
 }
 
 }  // namespace
+
+std::expected<Consistency, Failure> parse_consistency(std::string_view text) {
+  const std::string word = values::word(text);
+  if (word == "committed") { return Consistency::committed; }
+  if (word == "linear") { return Consistency::linear; }
+  if (word == "stale") { return Consistency::stale; }
+  return refuse("consistency must be committed, linear or stale, not " + values::quoted(text));
+}
 
 std::expected<From, std::string> parse_from(std::string_view given, std::uint64_t now_ms) {
   const std::string_view text = values::trim(given);
@@ -297,14 +315,18 @@ std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view
   return {};
 }
 
-std::expected<void, values::InputError> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
-                                                    const std::vector<std::string>& headers) {
-  if (keys.empty() && headers.empty()) { return {}; }
-  if (keys.size() > kFilterKeysMax || headers.size() > kFilterHeadersMax) {
+FilterTerms filter_terms(const Query& query) {
+  return {.keys = query.get_texts("key"), .headers = query.get_texts("header"), .sources = query.get_texts("source")};
+}
+
+std::expected<EventFilter, values::InputError> parse_filter(const FilterTerms& terms) {
+  const auto& [keys, headers, sources] = terms;
+  if (keys.size() > kFilterKeysMax || headers.size() > kFilterHeadersMax || sources.size() > kFilterSourcesMax) {
     return std::unexpected(values::over_limit("a filter has at most " + std::to_string(kFilterKeysMax) + " keys and " +
-                                              std::to_string(kFilterHeadersMax) + " headers"));
+                                              std::to_string(kFilterHeadersMax) + " headers, and " +
+                                              std::to_string(kFilterSourcesMax) + " sources"));
   }
-  EventFilter filter{.keys = {keys.begin(), keys.end()}};
+  EventFilter filter{.keys = {keys.begin(), keys.end()}, .sources = {sources.begin(), sources.end()}};
   for (const std::string_view term : headers) {
     const std::string_view name = term.substr(0, term.find(':'));
     if (name == term || !is_token(name)) {
@@ -312,23 +334,33 @@ std::expected<void, values::InputError> take_filter(ReadPlan& plan, const std::v
     }
     filter.headers[to_lower(name)].emplace(term.substr(name.size() + 1));
   }
-  if (!headers.empty() && std::holds_alternative<FromState>(plan.from)) {
-    return std::unexpected("from=state takes no header: the filter would hide later values and deletes of a key");
+  return filter;
+}
+
+std::expected<void, values::InputError> take_filter(ReadPlan& plan, const FilterTerms& terms) {
+  auto filter = parse_filter(terms);
+  if (!filter) { return std::unexpected(std::move(filter.error())); }
+  if (filter->is_empty()) { return {}; }
+  if ((!terms.headers.empty() || !terms.sources.empty()) && std::holds_alternative<FromState>(plan.from)) {
+    return std::unexpected(
+        "from=state takes no header or source: the filter would hide later values and deletes of a key");
   }
-  if (!filter.single_key() && std::holds_alternative<FromLast>(plan.from)) {
-    return std::unexpected("from=-N takes one key and no header; for the last matches of a filter, use order=desc");
+  if (!filter->single_key() && std::holds_alternative<FromLast>(plan.from)) {
+    return std::unexpected(
+        "from=-N takes one key and no header or source; for the last matches of a filter, use order=desc");
   }
-  plan.filter = std::make_shared<const EventFilter>(std::move(filter));
+  plan.filter = std::make_shared<const EventFilter>(*std::move(filter));
   return {};
 }
 
 std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name, const HttpLimits& limits,
                                              std::uint64_t now_ms, Transport transport) {
   const auto query = Query::parse(
-      request.query, {"topic",     "from",   "limit",  "max_bytes",   "wait",        "follow",       "until",
-                      "key",       "header", "data",   "consistency", "missing",     "min_position", "timeout",
-                      "partition", "order",  "prefer", "lastEventId", "lastEventID", "Last-Event-ID"},
-      {"topic", "key", "header"});
+      request.query,
+      {"topic",  "from",        "limit",       "max_bytes",     "wait",         "follow",  "until",     "key",
+       "header", "data",        "consistency", "missing",       "min_position", "timeout", "partition", "order",
+       "prefer", "lastEventId", "lastEventID", "Last-Event-ID", "removals",     "source"},
+      {"topic", "key", "header", "source"});
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, name);
@@ -336,10 +368,11 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   if (taken) { taken = take_order(plan, *query); }
   if (taken) { taken = take_range(plan, request, *query, now_ms); }
   if (taken) { taken = take_preference(plan, request, *query); }
+  if (taken) { taken = take_removals(plan, *query); }
   if (taken) { taken = take_sizes(plan, *query); }
-  if (taken) { taken = take_choices(plan, *query, limits); }
+  if (taken) { taken = take_choices(plan, request, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
-  auto filtered = take_filter(plan, query->get_texts("key"), query->get_texts("header"));
+  auto filtered = take_filter(plan, filter_terms(*query));
   if (!filtered) { return refuse(std::move(filtered.error())); }
   return plan;
 }
@@ -351,7 +384,7 @@ std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::st
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, topic);
-  if (taken) { taken = take_choices(plan, *query, limits); }
+  if (taken) { taken = take_choices(plan, request, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
   const std::string key(query->get_text("key").value_or(""));
   plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {key}});

@@ -58,9 +58,16 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 /// Restricts a read of one topic to the partition whose number is `text`.
 [[nodiscard]] std::expected<void, std::string> take_partition(ReadPlan& plan, std::string_view text);
 
-/// Sets the filter of a plan that has its `from`, unless there are no terms. Each of `headers` is NAME:VALUE.
-[[nodiscard]] std::expected<void, values::InputError> take_filter(ReadPlan& plan, const std::vector<std::string>& keys,
-                                                                  const std::vector<std::string>& headers);
+/// A filter as a client writes it, for a read or a removal. Each of `headers` is NAME:VALUE.
+struct FilterTerms {
+  std::vector<std::string> keys;
+  std::vector<std::string> headers;
+  std::vector<std::string> sources;
+};
+[[nodiscard]] FilterTerms filter_terms(const Query& query);
+[[nodiscard]] std::expected<EventFilter, values::InputError> parse_filter(const FilterTerms& terms);
+/// Sets the filter of a plan that has its `from`, unless there are no terms.
+[[nodiscard]] std::expected<void, values::InputError> take_filter(ReadPlan& plan, const FilterTerms& terms);
 
 /// `name`: the decoded path after /v1/events/. If it is empty, `topic=` parameters name the patterns.
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string_view name,
@@ -69,5 +76,7 @@ inline constexpr std::uint32_t kWaitMsMax = 300'000;
 /// The same for /v1/keys/{topic}.
 [[nodiscard]] std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::string_view topic,
                                                                const HttpLimits& limits);
+
+[[nodiscard]] std::expected<Consistency, Failure> parse_consistency(std::string_view text);
 
 }  // namespace weir::broker::http

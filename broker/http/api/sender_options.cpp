@@ -89,33 +89,37 @@ std::expected<IdPlace, std::string> parse_place(std::string_view text) {
   return place;
 }
 
-std::optional<std::string_view> child_of(std::string_view value, const std::string& step) {
-  if (json_kind(value) == JsonKind::array) {
-    const auto number = parse_unsigned(step);
-    if (!number) { return std::nullopt; }
+/// More than one if a name is repeated.
+std::vector<std::string_view> children_of(std::string_view value, const std::string& step) {
+  std::vector<std::string_view> children;
+  if (const auto number = json_kind(value) == JsonKind::array ? parse_unsigned(step) : std::nullopt) {
     const auto elements = values::json_items(value, *number + 1).value();
-    return *number < elements.size() ? std::optional(elements[*number]) : std::nullopt;
+    if (*number < elements.size()) { children.push_back(elements[*number]); }
+  } else if (json_kind(value) == JsonKind::object) {
+    // A payload may have more members than json_members() lists. Only its own size bounds them.
+    const values::JsonMembers members = values::json_members(value).value();
+    for (const auto& [name, child] : members) {
+      if (name.contains('\\') ? json_unquoted('"' + std::string(name) + '"') == step : name == step) {
+        children.push_back(child);
+      }
+    }
   }
-  if (json_kind(value) != JsonKind::object) { return std::nullopt; }
-  // A payload may have more members than json_members() lists. Only its own size bounds them.
-  const values::JsonMembers members = values::json_members(value).value();
-  for (const auto& [name, child] : members) {
-    if (name.contains('\\') ? json_unquoted('"' + std::string(name) + '"') == step : name == step) { return child; }
-  }
-  return std::nullopt;
+  return children;
 }
 
-/// The text of the value to which `steps` lead. Empty if there is none, or it is null.
-std::string text_at(std::string_view json, const std::vector<std::string>& steps) {
-  std::optional<std::string_view> value = json;
+/// The text of the value to which `steps` lead. Empty if there is none, or it is null; nullopt if they are ambiguous.
+std::optional<std::string> text_at(std::string_view json, const std::vector<std::string>& steps) {
+  std::string_view value = json;
   for (const std::string& step : steps) {
-    value = child_of(*value, step);
-    if (!value) { return {}; }
+    const std::vector<std::string_view> children = children_of(value, step);
+    if (children.size() > 1) { return std::nullopt; }
+    if (children.empty()) { return std::string(); }
+    value = children.front();
   }
-  if (json_kind(*value) == JsonKind::null) { return {}; }
-  if (json_kind(*value) == JsonKind::string) { return json_unquoted(*value); }
+  if (json_kind(value) == JsonKind::null) { return std::string(); }
+  if (json_kind(value) == JsonKind::string) { return json_unquoted(value); }
   std::string text;
-  append_json_on_one_line(text, *value);
+  append_json_on_one_line(text, value);
   return text;
 }
 
@@ -246,7 +250,13 @@ std::expected<std::string, std::string> id_at(const SenderOptions& options, cons
     }
     std::string part(place.header.empty() ? "" : request.field(place.header).value_or(""));
     if (!place.field.empty()) { part = field_of_form(request.body, place.field); }
-    if (!place.steps.empty()) { part = text_at(sent, place.steps); }
+    if (!place.steps.empty()) {
+      auto text = text_at(sent, place.steps);
+      if (!text) {
+        return std::unexpected("a name occurs twice on the way to " + place.text + ", which id_from names");
+      }
+      part = *std::move(text);
+    }
     if (part.empty()) {
       return std::unexpected("the event has no id: there is nothing at " + place.text + ", which id_from names");
     }

@@ -1,6 +1,7 @@
 #include "broker/http/api/token_request.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <utility>
 #include <vector>
@@ -23,6 +24,9 @@ namespace {
 /// An object with an array of strings.
 constexpr std::size_t kTokenDepthMax = 2;
 
+constexpr auto kTokenMembers =
+    std::to_array<std::string_view>({"allow", "expires", "in_url", "rate", "byte_rate", "digest"});
+
 using Taken = std::expected<void, Failure>;
 
 Taken take_allow(std::vector<wire::Grant>& grants, std::string_view value) {
@@ -41,14 +45,14 @@ Taken take_allow(std::vector<wire::Grant>& grants, std::string_view value) {
   return {};
 }
 
-Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t now_ms) {
+Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t now_ms, std::uint64_t stored_ms) {
   const std::string text = json_as_text(value);
   if (const auto time = values::parse_time(text)) {
     expires_ms = *time;
   } else if (const auto span = values::parse_age(text)) {
     expires_ms = now_ms + *span;
   }
-  if (expires_ms > now_ms) { return {}; }
+  if (expires_ms > now_ms || (expires_ms != 0 && expires_ms == stored_ms)) { return {}; }
   return refuse("'expires' must be a duration such as 12h or 90d, or a time to come, not " + values::quoted_time(text));
 }
 
@@ -80,29 +84,30 @@ std::expected<void, Failure> check_token_name(std::string_view name) {
 }
 
 std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request, std::string name,
-                                                          std::uint64_t now_ms) {
+                                                          std::uint64_t now_ms, std::uint64_t stored_expiry_ms) {
   if (auto checked = check_token_name(name); !checked) { return std::unexpected(std::move(checked.error())); }
   const auto members = members_of_body(request.body, kTokenDepthMax);
   if (!members) { return refuse(members.error()); }
   wire::TokenChange change{.name = std::move(name)};
   for (const JsonMember& member : *members) {
     Taken taken;
-    if (member.name == "allow") {
+    if (std::ranges::find(kTokenMembers, member.name) == kTokenMembers.end()) {
+      // The member is not repeated, as it may be a secret.
+      taken = refuse(
+          "the body has an unknown member; the known members are allow, expires, in_url, rate, byte_rate and digest");
+    } else if (member.name == "allow") {
       taken = take_allow(change.grants, member.value);
     } else if (json_kind(member.value) == JsonKind::null) {
       continue;
     } else if (member.name == "expires") {
-      taken = take_end(change.expires_ms, member.value, now_ms);
+      taken = take_end(change.expires_ms, member.value, now_ms, stored_expiry_ms);
     } else if (member.name == "in_url") {
       change.in_url = member.value == "true";
       if (!change.in_url && member.value != "false") { taken = refuse("'in_url' must be true or false"); }
     } else if (member.name == "rate" || member.name == "byte_rate") {
       taken = take_rate(change.rate, member);
-    } else if (member.name == "digest") {
-      taken = take_digest(change.digest, member.value);
     } else {
-      taken = refuse(
-          "the body has an unknown member; the known members are allow, expires, in_url, rate, byte_rate and digest");
+      taken = take_digest(change.digest, member.value);
     }
     if (!taken) { return std::unexpected(std::move(taken.error())); }
   }

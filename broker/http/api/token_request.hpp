@@ -16,9 +16,10 @@ namespace weir::broker::http {
 [[nodiscard]] std::expected<void, Failure> check_token_name(std::string_view name);
 
 /// Parses {"allow":["pub:orders/**"],"expires":"90d","digest":"…"}. Without a digest, that of the result is all zeros,
-/// and the caller makes the token's secret.
+/// and the caller makes the token's secret. `expires` must lie ahead, or be `stored_expiry_ms`.
 [[nodiscard]] std::expected<wire::TokenChange, Failure> parse_token_put(const Request& request, std::string name,
-                                                                        std::uint64_t now_ms);
+                                                                        std::uint64_t now_ms,
+                                                                        std::uint64_t stored_expiry_ms = 0);
 
 /// The token with which a session begins: from {"token":"weir_NAME_SECRET"} or, if the body is empty, the one that the
 /// request itself shows. Empty if there is none.

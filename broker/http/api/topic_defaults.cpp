@@ -32,13 +32,18 @@ std::expected<std::string, Failure> parse_topic_or_pattern(std::string_view name
   return text;
 }
 
-std::string defaults_json(std::string_view pattern, const wire::TopicSettings& settings,
-                          const wire::SenderSettings& senders, const wire::Quota& quota) {
+std::string pattern_settings_json(const wire::TopicSettings& settings, const wire::SenderSettings& senders,
+                                  const wire::Quota& quota) {
   std::string all = settings_json(settings, senders);
   if (quota.is_set()) { add_last_member(all, "quota", quota_json(quota)); }
+  return all;
+}
+
+std::string defaults_json(std::string_view pattern, const wire::TopicSettings& settings,
+                          const wire::SenderSettings& senders, const wire::Quota& quota) {
   std::string json;
   JsonObject object(json);
-  object.text("pattern", pattern).raw("settings", all).end();
+  object.text("pattern", pattern).raw("settings", pattern_settings_json(settings, senders, quota)).end();
   return json;
 }
 

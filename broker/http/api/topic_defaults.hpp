@@ -20,5 +20,8 @@ namespace weir::broker::http {
 [[nodiscard]] wire::Quota quota_of(const Defaults& defaults, std::string_view pattern);
 /// Those of the patterns that the caller has a right for.
 [[nodiscard]] std::string all_defaults_json(const Defaults& defaults, const Caller& caller);
+/// The `settings` of defaults_json().
+[[nodiscard]] std::string pattern_settings_json(const wire::TopicSettings& settings,
+                                                const wire::SenderSettings& senders, const wire::Quota& quota);
 
 }  // namespace weir::broker::http

@@ -12,7 +12,7 @@ namespace weir::broker::http {
 namespace {
 
 /// As deep as the other settings may be.
-constexpr std::size_t kConfigsDepthMax = 3;
+constexpr std::size_t kConfigsDepthMax = 4;
 
 constexpr std::array<std::string_view, 9> kConfigsWithEffect{
     kDeleteRetentionConfig, kMinLagConfig,          kMaxLagConfig,         kMessageBytesConfig,

@@ -7,6 +7,7 @@
 
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/sender_options.hpp"
+#include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_quota.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/message/request.hpp"
@@ -24,8 +25,10 @@ using SettingRow = values::TopicSetting;
 using SettingTaken = std::expected<void, Failure>;
 using TextList = std::expected<std::vector<std::string>, Failure>;
 
-/// The nesting of a body: the settings, and those of `retention` in them.
-constexpr std::size_t kSettingsDepthMax = 3;
+/// The nesting of a body: the settings of patterns in `assuming`, with their `retention`.
+constexpr std::size_t kSettingsDepthMax = 4;
+/// Left to parse_assumed().
+constexpr std::string_view kAssumingMember = "assuming";
 constexpr std::string_view kRetentionGroup = "retention.";
 
 std::unexpected<Failure> must_be(const SettingRow& row, const std::string& what) {
@@ -185,9 +188,30 @@ std::expected<wire::TopicChange, Failure> parse_settings(std::string_view body, 
   auto members = members_of_body(body, kSettingsDepthMax);
   if (!members) { return refuse(std::move(members.error())); }
   for (const JsonMember& member : *members) {
+    if (member.name == kAssumingMember) { continue; }
     if (auto taken = take_member_of("", member, change); !taken) { return std::unexpected(std::move(taken.error())); }
   }
   return change;
+}
+
+std::expected<std::vector<wire::TopicChange>, Failure> parse_assumed(std::string_view body) {
+  const auto members = members_of_body(body, kSettingsDepthMax);
+  if (!members) { return refuse(members.error()); }
+  const auto assuming = std::ranges::find(*members, kAssumingMember, &JsonMember::name);
+  std::vector<wire::TopicChange> changes;
+  if (assuming == members->end()) { return changes; }
+  const std::string form = "assuming must be an object with the settings of patterns";
+  if (json_kind(assuming->value) != JsonKind::object) { return refuse(form); }
+  for (const JsonMember& member : json_members(assuming->value)) {
+    auto pattern = parse_topic_or_pattern(member.name);
+    if (!pattern) { return std::unexpected(std::move(pattern.error())); }
+    auto settings = parse_settings(member.value, {});
+    if (!settings) { return std::unexpected(std::move(settings.error())); }
+    changes.push_back(change_of(*std::move(settings), *std::move(pattern), wire::TopicAction::put));
+    if (!changes.back().is_of_pattern()) { return refuse(form); }
+  }
+  if (changes.empty()) { return refuse(form); }
+  return changes;
 }
 
 std::uint8_t omitted_slots(std::string_view body) {

@@ -17,6 +17,8 @@ namespace weir::broker::http {
 /// without topic and action. A wire::Setting that the body omits becomes `unnamed`. Empty and impossible values are
 /// errors.
 [[nodiscard]] std::expected<wire::TopicChange, Failure> parse_settings(std::string_view body, wire::Setting unnamed);
+/// The member `assuming` of such a body: the PUTs of patterns that a dry run takes as done.
+[[nodiscard]] std::expected<std::vector<wire::TopicChange>, Failure> parse_assumed(std::string_view body);
 /// wire::OmittedSettings::slots of a PUT with this body, which must be valid.
 [[nodiscard]] std::uint8_t omitted_slots(std::string_view body);
 /// Completes what parse_settings() has returned.

@@ -7,25 +7,11 @@
 #include "broker/http/text/json_text.hpp"
 
 namespace weir::broker::http {
-namespace {
-
-/// Whether an id that the window `before` still covers may be outside `after`.
-bool may_forget_ids(wire::Setting before, wire::Setting after) {
-  using enum wire::Setting::Kind;
-  const auto follows_events = [](wire::Setting window) { return window.kind == unset || window.kind == retained; };
-  if (before.kind == off || after.kind == forever || (follows_events(before) && follows_events(after))) {
-    return false;
-  }
-  return before.kind != value || after.kind != value || after.value < before.value;
-}
-
-}  // namespace
 
 void UncountedEffects::add_change(const wire::TopicSettings& before, const wire::TopicSettings& after) {
   if (after.compact == true && before.compact != true) { effects_.insert(Effect::compaction); }
   const std::uint64_t expired_ms = before.expire_ms.value_or(0);
   if (after.expire_ms > 0U && (expired_ms == 0 || after.expire_ms < expired_ms)) { effects_.insert(Effect::expiry); }
-  if (may_forget_ids(before.dedup_ms, after.dedup_ms)) { effects_.insert(Effect::shorter_dedup); }
   if (after.expire_ms != before.expire_ms || after.dedup_ms != before.dedup_ms) { add_future(after); }
 }
 

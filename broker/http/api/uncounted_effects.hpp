@@ -16,6 +16,7 @@ class UncountedEffects {
   void add_change(const wire::TopicSettings& before, const wire::TopicSettings& after);
   /// Only what concerns events that have yet to come.
   void add_future(const wire::TopicSettings& after);
+  void add_shorter_dedup() { effects_.insert(Effect::shorter_dedup); }
   void add_removal() { effects_.insert(Effect::removal); }
   /// An array; empty if there is no such effect.
   [[nodiscard]] std::string json() const;

@@ -96,7 +96,9 @@ void Feeds::keep_up() {
 void Feeds::renew_cursors() {
   std::vector<std::shared_ptr<Feed>> filtered;  // sending may remove feeds
   for (const auto& [sid, feed] : feeds_) {
-    if (feed->was_caught_up_ && feed->subscription_->delivery().plan().filter) { filtered.push_back(feed); }
+    if (!feed->was_caught_up_) { continue; }
+    const ReadScope& plan = feed->subscription_->delivery().plan();
+    if (plan.filter || plan.removals == Removals::followed) { filtered.push_back(feed); }
   }
   for (const auto& feed : filtered) {
     if (!feed->awaits_events() || !transport_.queued().wants_more()) { continue; }

@@ -18,7 +18,7 @@ boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_existing(std::sh
                                                                          ReadPlan plan, HasLeft has_left) {
   auto opened = co_await open_read(session, plan, has_left);
   if (!lacks_partition(opened)) { co_return opened; }
-  plan.consistency = Consistency::linear;
+  if (plan.consistency == Consistency::committed) { plan.consistency = Consistency::linear; }
   opened = co_await open_read(session, plan, has_left);
   if (!lacks_partition(opened)) { co_return opened; }
   co_return std::unexpected(no_partition(*plan.single_topic()));

@@ -14,6 +14,8 @@
 
 namespace weir::broker::http {
 
+class RecentCalls;
+
 using Clock = std::chrono::steady_clock;
 
 struct HttpConfig {
@@ -31,19 +33,25 @@ struct HttpConfig {
 
 class HttpThread {
  public:
-  HttpThread(HttpConfig config, AccessRules access, std::shared_ptr<HttpMetrics> metrics)
-      : config_(std::move(config)), access_(std::move(access)), metrics_(std::move(metrics)) {}
+  HttpThread(HttpConfig config, AccessRules access, std::shared_ptr<HttpMetrics> metrics,
+             std::shared_ptr<RecentCalls> calls)
+      : config_(std::move(config)),
+        access_(std::move(access)),
+        metrics_(std::move(metrics)),
+        calls_(std::move(calls)) {}
 
   /// As it was at the start; see access().
   [[nodiscard]] const HttpConfig& config() const { return config_; }
   [[nodiscard]] const AccessRules& access() const { return access_; }
   void set_origins(std::vector<std::string> origins) { access_.origins = std::move(origins); }
   [[nodiscard]] HttpMetrics& metrics() { return *metrics_; }
+  [[nodiscard]] RecentCalls& calls() { return *calls_; }
 
  private:
   const HttpConfig config_;
   AccessRules access_;
   std::shared_ptr<HttpMetrics> metrics_;
+  std::shared_ptr<RecentCalls> calls_;
 };
 
 }  // namespace weir::broker::http

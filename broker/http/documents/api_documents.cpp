@@ -111,6 +111,8 @@ std::string parameters_json(const Route& rule) {
   if (rule.honours(kDelay)) { names.emplace_back("delay_header"); }
   names.emplace_back("request_id");
   if (rule.is(kByLeader)) { names.emplace_back("prefer"); }
+  if (rule.method == Method::delete_) { names.emplace_back("call_id"); }
+  if (rule.is(kReadsState)) { names.emplace_back("consistency"); }
   if (rule.is(kReadsReplica)) { names.emplace_back("min_cursor"); }
   std::string json;
   for (const std::string& name : names) { json += (json.empty() ? '[' : ',') + reference("parameters", name); }
@@ -120,6 +122,7 @@ std::string parameters_json(const Route& rule) {
 std::string success_json(const Route& rule, std::string_view listed) {
   std::vector<std::string> names = {"Weir-Request-Id", "Weir-Node"};
   add_listed(names, rule.operation->description, "headers");
+  if (rule.is(kReadsReplica | kReadsState)) { names.emplace_back("Weir-Stale"); }
   std::string json;
   JsonObject response(json);
   for (const JsonMember& member : json_members(listed)) {

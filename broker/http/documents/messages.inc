@@ -2,8 +2,9 @@ R"json({
 "client": {
   "sub": {"summary": "Subscribe to topics and patterns", "payload": {"type": "object", "required": ["op", "sid", "topic"], "properties": {
     "op": {"const": "sub"}, "rid": {"type": "integer"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
-    "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "data": {"const": "base64"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "data": {"const": "base64"}, "removals": {"type": "boolean"},
     "key": {"type": ["string", "array"], "description": "Only events with one of these keys."}, "header": {"type": ["string", "array"], "description": "Each is `NAME:VALUE`. Only events that have one of the values of each name."},
+    "key_base64": {"type": ["string", "array"], "description": "Further keys, which need not be UTF-8."}, "source": {"type": ["string", "array"], "description": "Only events from one of these sources."},
     "limit": {"type": "integer"}, "credit": {"type": "integer", "description": "How many events may be sent before the next credit."}
   }}, "examples": [{"payload": {"op": "sub", "sid": 1, "topic": "orders/**", "from": "earliest", "credit": 256}}]},
   "credit": {"summary": "Allow more events", "payload": {"type": "object", "required": ["op", "sid", "n"], "properties": {
@@ -74,8 +75,12 @@ R"json({
   "finished": {"summary": "The subscription has reached its end", "payload": {"type": "object", "required": ["op", "sid", "cursor"], "properties": {
     "op": {"const": "finished"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
   }}},
-  "removed": {"summary": "The subscription's one topic was removed", "payload": {"type": "object", "required": ["op", "sid", "topic", "cause"], "properties": {
-    "op": {"const": "removed"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"enum": ["deleted", "expired"]}
+  "retracted": {"summary": "Events were removed, for a subscription with `removals`", "payload": {"type": "object", "required": ["op", "sid", "topic", "offsets", "positions", "cursor"], "properties": {
+    "op": {"const": "retracted"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"},
+    "offsets": {"type": "array", "items": {"type": "integer"}}, "positions": {"type": "array", "items": {"type": "integer"}}, "cursor": {"type": ["string", "null"]}
+  }}},
+  "removed": {"summary": "The subscription's one topic was removed, or with `removals` any of its topics", "payload": {"type": "object", "required": ["op", "sid", "topic", "cause"], "properties": {
+    "op": {"const": "removed"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "cause": {"enum": ["deleted", "expired"]}, "cursor": {"type": ["string", "null"]}
   }}},
   "hold-lost": {"summary": "This connection no longer holds a key", "payload": {"type": "object", "required": ["op", "topic", "taken"], "properties": {
     "op": {"const": "hold-lost"}, "topic": {"type": "string"}, "key": {"type": "string"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"},

@@ -4,7 +4,7 @@ R"json({
     "title": {"type": "string"}, "status": {"type": "integer"}, "detail": {"type": "string"},
     "safe_to_retry": {"type": "boolean", "description": "Whether the same request can be sent again."},
     "retry_after_ms": {"type": "integer"},
-    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "latest-of-key", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
+    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "latest-of-key", "stale", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
     "name": {"type": "string", "description": "The parameter or member that is unknown."},
     "control": {"const": "problem", "description": "In the last line of a stream."},
     "error": {"type": "string", "description": "401 and 403: the error code of RFC 6750, as in `WWW-Authenticate`."},
@@ -13,6 +13,7 @@ R"json({
     "offset": {"type": "integer", "description": "`id-reuse`: the event that has the id."},
     "next": {"type": ["integer", "null"], "description": "`expectation-failed`: the topic's next offset."},
     "removed": {"type": "integer", "description": "How many topics a failed removal by pattern is known to have removed."},
+    "key": {"type": "string", "description": "`latest-of-key`: the key, with its `topic`."}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"},
     "burst": {"type": "integer", "description": "`burst-exceeded`: the most events that a request of this token may have."},
     "share_bytes": {"type": "integer", "description": "`quota`: how much this client may have in flight."},
     "earliest": {"type": ["string", "null"], "description": "`epoch-changed`: the cursor before the first event."},
@@ -26,12 +27,13 @@ R"json({
   "RawHeaders": {"type": ["array", "null"], "description": "All headers in their order, if `headers` cannot hold them.", "items": {"type": "object", "properties": {
     "name": {"type": "string"}, "name_base64": {"type": "string"}, "value": {"type": ["string", "null"]}, "value_base64": {"type": "string"}
   }}},
-  "GapCause": {"enum": ["retention", "deleted", "compaction", "expired", "unknown"]},
+  "GapCause": {"enum": ["removals", "retention", "deleted", "compaction", "expired", "unknown"]},
   "Missing": {"type": "object", "description": "Offsets of one topic, or positions.", "properties": {
     "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": "integer"}, "to": {"type": "integer"}, "from_position": {"type": "integer"}, "to_position": {"type": "integer"}
   }},
   "Control": {"type": "object", "description": "A line between the events of a stream.", "required": ["control"], "properties": {
-    "control": {"enum": ["caught-up", "gap", "goaway", "finished", "removed"]}, "cursor": {"type": ["string", "null"]},
+    "control": {"enum": ["caught-up", "gap", "goaway", "finished", "removed", "retracted"]}, "cursor": {"type": ["string", "null"]},
+    "offsets": {"type": "array", "items": {"type": "integer"}}, "positions": {"type": "array", "items": {"type": "integer"}},
     "stale": {"const": true, "description": "`caught-up`: this node may lack the latest events."},
     "to": {"type": ["string", "null"], "description": "`goaway`: the node on which to resume."},
     "missing": {"$ref": "#/components/schemas/Missing"}, "first": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"},
@@ -70,7 +72,8 @@ R"json({
   }},
   "Page": {"type": "object", "required": ["events", "next", "cursor", "up_to_date"], "properties": {
     "events": {"type": "array", "items": {"$ref": "#/components/schemas/Event"}},
-    "next": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]}, "up_to_date": {"type": "boolean"}
+    "next": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]}, "up_to_date": {"type": "boolean"},
+    "stale": {"const": true, "description": "With `consistency=stale`: this node may lack acknowledged events."}
   }},
   "CloudEvent": {"type": "object", "required": ["specversion", "id", "source", "type"], "additionalProperties": true, "properties": {
     "specversion": {"const": "1.0"}, "id": {"type": "string"}, "source": {"type": "string"}, "type": {"type": "string"},
@@ -94,12 +97,15 @@ R"json({
     }}, {"type": "object", "required": ["state", "deliver_at", "id", "duplicate"], "properties": {
       "state": {"const": "scheduled"}, "deliver_at": {"type": "string", "format": "date-time"}, "id": {"type": ["string", "null"]}, "duplicate": {"type": "boolean"}
     }}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
+    "known": {"type": "array", "items": {"type": "object", "required": ["index", "event"], "properties": {
+      "index": {"type": "integer"}, "event": {"enum": ["stored", "gone", "outlived", "repeated"]}, "position": {"type": "integer"}, "created": {"type": "string"}, "weir-mirrored-from": {"type": "string"}
+    }}},
     "scheduled": {"type": "integer", "description": "New delayed events, if any. They are not counted in `stored`."},
     "stored": {"type": "integer"}, "duplicates": {"type": "integer"}, "refused": {"type": "integer"}, "cursor": {"type": ["string", "null"]}
   }},
   "RefusedEvent": {"type": "object", "description": "Only with `atomic=false`.", "required": ["problem"], "properties": {"problem": {"$ref": "#/components/schemas/Problem"}}},
   "FoundId": {"type": "object", "required": ["topic", "state", "id"], "properties": {
-    "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released", "scheduled", "cancelled"]}, "id": {"type": "string"}, "source": {"type": "string"},
+    "topic": {"type": "string"}, "state": {"enum": ["published", "claimed", "released", "scheduled", "cancelled", "replaced"]}, "id": {"type": "string"}, "source": {"type": "string"},
     "partition": {"$ref": "#/components/schemas/Partition"}, "offset": {"type": "integer"}, "position": {"type": "integer"}, "cursor": {"type": "string"}, "time": {"type": "string"},
     "owner": {"type": "string"}, "expires": {"type": "string", "description": "When the claim ends."},
     "deliver_at": {"type": "string", "description": "Instead of `time`, for an event that is scheduled or cancelled."}
@@ -140,6 +146,7 @@ R"json({
   }},
   "TransactionPage": {"type": "object", "required": ["transactions"], "properties": {"transactions": {"type": "array", "items": {"$ref": "#/components/schemas/Transaction"}}, "next": {"type": "string"}}},
   "TopicSettings": {"type": "object", "properties": {
+    "assuming": {"type": "object", "writeOnly": true, "description": "Only in a dry run: the settings of patterns, which it takes as set."},
     "retention": {"type": ["object", "null"], "properties": {"age": {"type": ["string", "null"]}, "bytes": {"type": ["string", "integer", "null"]}, "count": {"type": ["string", "integer", "null"]}}},
     "dedup": {"type": ["string", "null"], "description": "`retained`, a duration, `forever` or `off`."},
     "compact": {"type": ["boolean", "null"], "description": "Remove events once a later one has their key."},
@@ -173,13 +180,15 @@ R"json({
   }},
   "GroupSettings": {"type": "object", "properties": {
     "pattern": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}},
-    "cursor": {"type": "string", "description": "`earliest`, `latest`, a cursor or a time. It cancels all leases."},
+    "from": {"type": "string", "description": "Where a new group begins: `earliest`, `latest`, a cursor or a time. An existing one stays where it is."},
+    "skip": {"type": "boolean", "description": "Add topics although the group has passed some of their events."},
+    "cursor": {"type": "string", "description": "Seek there, in the forms of `from`. It cancels all leases."},
     "offset": {"type": "integer", "description": "The event at which to continue. It cancels all leases."},
     "topic": {"type": "string", "description": "The topic of `offset`, if the group has several."}, "partition": {"$ref": "#/components/schemas/Partition"},
     "max_deliveries": {"type": ["integer", "null"], "description": "After so many redeliveries, an event becomes a dead letter. Needs `dead_letter`."},
     "dead_letter": {"type": ["string", "null"], "description": "The dead-letter topic. `null` in both members removes the limit."},
     "order": {"enum": ["key", "topic", null], "description": "Events with the same topic and key, or with the same topic, go to one worker at a time, in order."},
-    "lanes": {"type": "integer", "minimum": 1, "maximum": 1024, "description": "With `order`: how many leases there can be at a time; 256 by default."}
+    "lanes": {"type": ["integer", "null"], "minimum": 1, "maximum": 1024, "description": "With `order`: how many leases there can be at a time; 256 by default."}
   }},
   "Group": {"type": "object", "required": ["group", "patterns", "cursor", "generation", "lag", "leases"], "properties": {
     "group": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}}, "cursor": {"type": "string"},
@@ -220,6 +229,11 @@ R"json({
     "duplicates": {"type": "integer", "description": "Dead letters that were replayed before."},
     "next": {"type": ["integer", "null"], "description": "Unless it is `null`, repeat the request with this `from` and the same `until`."}, "until": {"type": "integer"}
   }},
+  "Foreseen": {"type": "object", "required": ["dry_run", "before", "after"], "properties": {
+    "dry_run": {"const": true}, "before": {"type": ["object", "null"], "description": "The settings now."}, "after": {"type": "object"},
+    "passes": {"type": "object", "description": "Of a group: the `topic` and `offset` of an event that the added topics have before its place."},
+    "drops": {"type": "object", "description": "Of a group: the same of an unfinished event that it would no longer read."}
+  }},
   "GroupChanged": {"type": "object", "required": ["group", "cursor", "generation"], "properties": {
     "group": {"type": "string"}, "committed": {"type": "string"}, "cursor": {"type": "string"}, "generation": {"type": "integer"}, "removed": {"type": "boolean"},
     "kind": {"const": "kafka"}, "group_base64": {"type": "string"},
@@ -229,6 +243,7 @@ R"json({
   "Claim": {"type": "object", "required": ["group", "lease", "generation", "expires", "deliveries", "events", "cursor"], "properties": {
     "group": {"type": "string"}, "lease": {"type": "string"}, "generation": {"type": "integer"}, "expires": {"type": "string"},
     "deliveries": {"type": "integer", "description": "How often these events were redelivered: 0 on the first delivery."},
+    "patterns": {"type": "array", "items": {"type": "string"}, "description": "What the group reads, unless the claim has named that."},
     "gap": {"type": "object", "description": "Events that were removed before the group got to them.", "properties": {
       "from_position": {"type": "integer"}, "to_position": {"type": "integer"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"}, "detail": {"type": "string"}
     }},
@@ -256,6 +271,7 @@ R"json({
     "healthy": {"type": ["boolean", "null"]}, "connected": {"type": ["boolean", "null"]}, "why": {"type": "string"}, "http": {"type": ["string", "null"]}, "raft": {"type": ["string", "null"]},
     "kafka": {"type": "string", "description": "The address for Kafka's clients, if the member has one and is connected."},
     "fsync_p99_us": {"type": ["integer", "null"]}, "disk_bytes": {"type": ["integer", "null"]}, "packs": {"type": ["integer", "null"]}, "pack_bytes": {"type": ["integer", "null"]}, "uptime_ms": {"type": ["integer", "null"]},
+    "phase": {"type": "string", "description": "With `all=true`: the member's own `phase`, such as `draining`."},
     "bucket": {"description": "With `all=true`: what the member reports of its bucket, if it has one.", "$ref": "#/components/schemas/Bucket"}
   }},
   "Bucket": {"type": "object", "description": "What a node knows of its bucket. Counters begin at its start.", "required": ["read_only", "down", "trouble", "bad_packs"], "properties": {
@@ -280,7 +296,8 @@ R"json({
   }},
   "Purged": {"type": "object", "required": ["index", "erased", "pending", "unreachable"], "properties": {
     "index": {"type": "integer"},
-    "bucket_by": {"type": "string", "format": "date-time", "description": "With a bucket: when it will hold none of it, if it works until then."},
+    "bucket_by": {"type": "string", "format": "date-time", "description": "With a bucket: when no current object of this cluster will have any of it, if the bucket works until then."},
+    "bucket_keeps": {"type": "array", "items": {"enum": ["versions", "earlier-clusters"]}, "description": "Where it stays until somebody deletes it: in old versions of objects, or below the ids of the clusters that this one was restored or recovered from."},
     "erased": {"type": "array", "items": {"type": "string"}}, "pending": {"type": "array", "items": {"type": "string"}}, "unreachable": {"type": "array", "items": {"type": "string"}}
   }},
   "RaftLog": {"type": "object", "required": ["node", "entries"], "properties": {
@@ -298,6 +315,7 @@ R"json({
   "TopicRemoved": {"type": "object", "required": ["removed"], "properties": {"topic": {"type": "string"}, "pattern": {"type": "string"}, "removed": {"enum": [true, "defaults"], "description": "`true` for a topic. A pattern loses only its defaults."}, "topics_removed": {"const": 0}, "next_offset": {"type": "integer"}}},
   "DryRun": {"type": "object", "required": ["dry_run", "topics", "events", "losses"], "properties": {
     "dry_run": {"const": true}, "topics": {"type": "integer"}, "events": {"type": "integer"},
+    "before": {"type": ["object", "null"], "description": "Of a change: the settings now."}, "after": {"type": "object"},
     "not_counted": {"type": "array", "description": "Further effects, if there are any.", "items": {"type": "object", "properties": {"effect": {"type": "string"}, "detail": {"type": "string"}}}},
     "losses": {"type": "array", "description": "Of the first 100 topics.", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "events": {"type": "integer"}, "of": {"type": "integer"}, "removed": {"type": "boolean"}}}}
   }},

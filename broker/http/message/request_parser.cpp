@@ -25,9 +25,9 @@ std::unexpected<HeadError> head_too_long(unsigned status, const char* what, std:
 bool must_be_single(std::string_view name) {
   static constexpr auto kSingle = std::to_array<std::string_view>(
       {"authorization", "content-encoding", "content-length", "content-type", "expect", "host", "idempotency-key",
-       "last-event-id", "origin", "sec-websocket-key", "sec-websocket-version", "traceparent", "transfer-encoding",
-       "weir-delay", "weir-expect", "weir-id", "weir-key"});
-  return name.starts_with("ce-") || std::ranges::find(kSingle, name) != kSingle.end();
+       "last-event-id", "origin", "sec-websocket-key", "sec-websocket-version", "traceparent", "transfer-encoding"});
+  const bool is_own = name.starts_with("weir-") && !name.starts_with("weir-h-");
+  return is_own || name.starts_with("ce-") || std::ranges::find(kSingle, name) != kSingle.end();
 }
 
 /// The size of the last chunk: `0` and two line ends.

@@ -102,7 +102,7 @@ Response& Response::add_header(std::string_view name, std::string_view value) {
 }
 
 std::string_view reason_phrase(unsigned status) {
-  static constexpr std::array<std::pair<unsigned, std::string_view>, 33> kReasons = {{
+  static constexpr std::array<std::pair<unsigned, std::string_view>, 34> kReasons = {{
       {100, "Continue"},
       {101, "Switching Protocols"},
       {200, "OK"},
@@ -125,6 +125,7 @@ std::string_view reason_phrase(unsigned status) {
       {413, "Content Too Large"},
       {414, "URI Too Long"},
       {415, "Unsupported Media Type"},
+      {416, "Range Not Satisfiable"},
       {417, "Expectation Failed"},
       {422, "Unprocessable Content"},
       {426, "Upgrade Required"},
@@ -167,6 +168,7 @@ std::string head_text(const Response& response, BodyFraming framing, After after
                                              : "Cache-Control: no-cache\r\n"sv;
   const std::size_t own_from = head.size();
   head += response.headers;
+  if (request.is_stale) { head += "Weir-Stale: true\r\n"sv; }
   if (const auto id = request_id(request)) {
     head.append(kRequestIdHeader).append(": "sv).append(*id).append("\r\n"sv);
   }

@@ -13,8 +13,8 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
-#include "broker/service/session/barrier.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::http {
@@ -179,7 +179,7 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
                                      " backups already; ask another node, or try again later")
                               .because_of(Limit::backups));
   }
-  const auto confirmed = co_await pass_barrier(connection->thread_ptr(), *timeout_ms);
+  const auto confirmed = co_await confirm_read(connection->thread_ptr(), request, *timeout_ms);
   if (!confirmed) { co_return to_response(confirmed.error()); }
   Gateway& gateway = connection->thread().gateway();
   // Otherwise the entries behind the snapshot would be packed and removed while it is sent.

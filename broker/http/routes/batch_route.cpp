@@ -8,6 +8,7 @@
 #include "broker/http/api/group_answers.hpp"
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/each_route.hpp"
+#include "broker/http/routes/known_ids.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/access/rights.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -54,6 +55,10 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
     Response each = co_await serve_each(connection, *std::move(batch));
     co_return each;
   }
+  if (batch->reports_known_ids) {
+    auto report = co_await report_known_ids(connection, batch->bytes, batch->timeout_ms);
+    if (report) { co_return *std::move(report); }
+  }
   if (const Decision made = batch->copy ? make_copy(*batch, connection->session()->caller()) : Decision{}; !made) {
     co_return to_response(made.error());
   }
@@ -81,7 +86,7 @@ constexpr Operation kBatchOperation{
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
   "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "copy", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
+  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "copy", "if_known", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
   "headers": ["Weir-Durability"],
   "responses": {

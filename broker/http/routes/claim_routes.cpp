@@ -24,6 +24,8 @@ Answer group_claim_route(std::shared_ptr<Connection> connection, SharedRequest r
   if (!asked) { co_return to_response(asked.error()); }
   Claimant claimant = claimant_of(connection, std::shared_ptr<Signal>(connection, &connection->interrupted()));
   ClaimRequest claim = *asked;
+  // The service follows the rights that a claim needs.
+  connection->visitor().require([](const Caller& /*caller*/) { return Decision{}; });
   connection->watch();
   const Claimed leased = co_await claim_events(std::move(claimant), std::move(claim));
   connection->end_watch();

@@ -1,11 +1,16 @@
 #include "broker/http/routes/event_removal_route.hpp"
 
+#include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/api/read_query.hpp"
+#include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
@@ -13,44 +18,68 @@
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "broker/service/session/event_removal.hpp"
+#include "values/typed.hpp"
 
 namespace weir::broker::http {
 
 namespace {
 
-/// `EPOCH.AFTER.LAST`
+/// How many numbers follow the epoch tells the stage: `AFTER.LAST` for originals, one more for delayed events, and
+/// `AFTER.LAST.FROM.TO.PLACE.IS_LAST` for copies. PLACE is counted from 1.
 [[nodiscard]] std::string removal_cursor_text(const RemovalCursor& cursor) {
-  return cursor.epoch + '.' + std::to_string(cursor.after.value) + '.' + std::to_string(cursor.last.value);
+  std::vector<std::uint64_t> numbers{cursor.after.value, cursor.last.value};
+  const RemovalCursor::Round& round = cursor.round;
+  if (cursor.stage == RemovalCursor::Stage::delayed) { numbers.push_back(0); }
+  if (cursor.stage == RemovalCursor::Stage::copies) {
+    const std::uint64_t place = round.place ? round.place->value + 1 : 0;
+    numbers.insert(numbers.end(), {round.from.value, round.to.value, place, std::uint64_t{round.is_last ? 1U : 0U}});
+  }
+  std::string text = cursor.epoch;
+  for (const std::uint64_t number : numbers) { text += '.' + std::to_string(number); }
+  return text;
 }
 
 [[nodiscard]] std::optional<RemovalCursor> parse_removal_cursor(std::string_view text) {
-  const std::size_t first = text.find('.');
-  const std::size_t second = text.rfind('.');
-  if (first == second || !is_epoch(text.substr(0, first))) { return std::nullopt; }
-  const auto after = parse_unsigned(text.substr(first + 1, second - first - 1));
-  const auto last = parse_unsigned(text.substr(second + 1));
-  if (!after || !last || *after >= kNumberLimit) { return std::nullopt; }
-  return RemovalCursor{.epoch = std::string(text.substr(0, first)), .after = Position{*after}, .last = Position{*last}};
+  const std::string_view epoch = text.substr(0, text.find('.'));
+  if (epoch == text || !is_epoch(epoch)) { return std::nullopt; }
+  std::vector<std::uint64_t> numbers;
+  for (const auto part : std::views::split(text.substr(epoch.size() + 1), '.')) {
+    const auto number = parse_unsigned(std::string_view(part.begin(), part.end()));
+    if (!number || *number >= kNumberLimit) { return std::nullopt; }
+    numbers.push_back(*number);
+  }
+  if (numbers.size() < 2) { return std::nullopt; }
+  RemovalCursor cursor{.epoch = std::string(epoch), .after = Position{numbers[0]}, .last = Position{numbers[1]}};
+  if (numbers.size() == 3) { cursor.stage = RemovalCursor::Stage::delayed; }
+  if (numbers.size() == 6 && numbers[4] <= UINT32_MAX) {
+    cursor.stage = RemovalCursor::Stage::copies;
+    cursor.round = {.from = Position{numbers[2]}, .to = Position{numbers[3]}, .is_last = numbers[5] != 0};
+    if (numbers[4] != 0) { cursor.round.place = TopicId{numbers[4] - 1}; }
+  }
+  return removal_cursor_text(cursor) == text ? std::optional(cursor) : std::nullopt;
 }
 
-[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_offset(const Query& query, std::string topic) {
-  if (query.get("after")) { return refuse("after goes with key, not with offset"); }
+[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_offset(const Query& query, const Pattern& topic) {
+  if (!topic.is_topic()) { return refuse("offsets count within one topic; name it without a wildcard"); }
   const auto offset = parse_unsigned(*query.get("offset"));
-  if (!offset) { return refuse("offset must be a whole number"); }
+  if (!offset) { return refuse("offset must be a whole number; name its partition by partition="); }
   const auto partition = parse_partition(query.get("partition").value_or("0"));
   if (!partition) { return refuse(partition.error()); }
-  return RemovalQuery{.topic = std::move(topic), .events = RemovalQuery::ByOffset{Offset{*offset}, *partition}};
+  return RemovalQuery{.topic = topic.text(), .events = RemovalQuery::ByOffset{Offset{*offset}, *partition}};
 }
 
-[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_key(const Query& query, std::string topic) {
-  if (query.get("partition")) { return refuse("partition goes with offset; a key is removed from all partitions"); }
-  RemovalQuery::ByKey asked{.key = std::string(*query.get_text("key"))};
-  if (asked.key.empty()) { return refuse("key must not be empty; remove an event without a key by its offset"); }
-  if (const auto after = query.get("after")) {
-    asked.rest = parse_removal_cursor(*after);
-    if (!asked.rest) { return refuse("after must be the `next` of this route's last response"); }
+/// An empty value is what an unset variable of a script gives, and would select events that nobody has meant.
+[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_filter(const Query& query, const Pattern& topics,
+                                                                     EventFilter filter) {
+  if (query.get("partition")) { return refuse("partition goes with offset; a filter covers all partitions"); }
+  if (filter.keys.contains("")) { return refuse("key must not be empty; remove an event without a key by its offset"); }
+  const auto has_empty_value = [](const EventFilter::Headers::value_type& header) {
+    return header.second.contains("");
+  };
+  if (filter.sources.contains("") || std::ranges::any_of(filter.headers, has_empty_value)) {
+    return refuse("neither a source nor the value of a header may be empty in a removal");
   }
-  return RemovalQuery{.topic = std::move(topic), .events = std::move(asked)};
+  return RemovalQuery{.topic = topics.text(), .events = std::move(filter)};
 }
 
 struct AskedRemoval {
@@ -60,20 +89,43 @@ struct AskedRemoval {
 
 [[nodiscard]] std::expected<AskedRemoval, Failure> parse_event_removal(const Request& request, const std::string& topic,
                                                                        const HttpLimits& limits) {
-  if (const auto checked = check_topic(topic); !checked) { return refuse(checked.error()); }
-  if (!request.body.empty()) { return refuse("this route takes no body"); }
-  const auto query = Query::parse(request.query, {"offset", "partition", "key", "after", "dry_run", "timeout"});
+  const auto topics = Pattern::parse(topic);
+  if (!topics) { return refuse(topics.error()); }
+  const auto query = Query::parse(
+      request.query, {"offset", "partition", "key", "header", "source", "keep_current", "after", "dry_run", "timeout"},
+      {"key", "header", "source"});
   if (!query) { return refuse(query.error()); }
-  if (query->get("offset").has_value() == query->get("key").has_value()) {
-    return refuse("name the events to remove by either offset or key");
+  auto filter = parse_filter(filter_terms(*query));
+  if (!filter) { return refuse(std::move(filter.error())); }
+  if (query->get("offset").has_value() != filter->is_empty()) {
+    return refuse("name the events to remove by either offset or key, header and source");
   }
   const auto options = change_options(*query, limits);
   if (!options) { return std::unexpected(options.error()); }
-  auto events = query->get("key") ? removal_by_key(*query, topic) : removal_by_offset(*query, topic);
+  const auto keeps_current = values::parse_bool(query->get("keep_current").value_or("false"));
+  if (!keeps_current) { return refuse("keep_current must be " + keeps_current.error()); }
+  auto events =
+      filter->is_empty() ? removal_by_offset(*query, *topics) : removal_by_filter(*query, *topics, *std::move(filter));
   if (!events) { return std::unexpected(std::move(events.error())); }
+  events->is_dry_run = options->is_dry_run;
+  if (const auto after = query->get("after")) {
+    events->rest = parse_removal_cursor(*after);
+    if (!events->rest) { return refuse("after must be the `next` of this route's last response"); }
+  }
   return AskedRemoval{
-      .request = {.query = *std::move(events), .timeout_ms = options->timeout_ms, .is_dry_run = options->is_dry_run},
+      .request = {.query = *std::move(events), .timeout_ms = options->timeout_ms, .keeps_current = *keeps_current},
       .lacks_partition = query->get("offset") && !query->get("partition")};
+}
+
+[[nodiscard]] std::string current_keys_json(const std::vector<CurrentKey>& keys) {
+  std::string json = "[";
+  for (const CurrentKey& current : keys) {
+    if (json.size() > 1) { json += ','; }
+    JsonObject object(json);
+    append_bytes(object.text("topic", current.topic), "key", current.key);
+    object.end();
+  }
+  return json + ']';
 }
 
 boost::asio::awaitable<Decision> require_one_partition(std::shared_ptr<NetThread> thread, std::string topic,
@@ -82,7 +134,9 @@ boost::asio::awaitable<Decision> require_one_partition(std::shared_ptr<NetThread
   if (!passed) { co_return passed; }
   const auto known = co_await thread->gateway().call(&Node::topic, topic);
   if (!known || known->partitions.size() <= 1) { co_return Decision{}; }
-  co_return refuse("topic '" + topic + "' has several partitions, each with its own offsets; name the partition");
+  co_return refuse("topic '" + topic +
+                   "' has several partitions, each with its own offsets; name the partition, by partition= or, in a "
+                   "command, as PARTITION:OFFSET");
 }
 
 Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
@@ -96,15 +150,17 @@ Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest
   const auto removed = co_await remove_events(connection->session(), asked->request);
   if (!removed) { co_return to_response(removed.error()); }
   Response response = json_response({});
-  response.is_dry_run = asked->request.is_dry_run;
+  response.is_dry_run = asked->request.query.is_dry_run;
   response.outcome = "removed " + std::to_string(removed->count) + " events";
+  if (removed->copy_count > 0) { response.outcome += " and " + std::to_string(removed->copy_count) + " copies"; }
   JsonObject object(response.body);
-  object.text("topic", topic).number("removed", removed->count);
-  if (asked->request.is_dry_run) { object.raw("dry_run", "true"); }
+  object.text("topic", topic).number("removed", removed->count).number("copies", removed->copy_count);
+  if (!removed->current.empty()) { object.raw("current", current_keys_json(removed->current)); }
+  if (asked->request.query.is_dry_run) { object.raw("dry_run", "true"); }
   if (removed->next) { object.text("next", removal_cursor_text(*removed->next)); }
   object.end();
   response.body += '\n';
-  if (!asked->request.is_dry_run) {
+  if (!asked->request.query.is_dry_run) {
     const auto status = co_await connection->thread().status();
     add_write_headers(response, *status);
   }
@@ -116,11 +172,13 @@ Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest
 constexpr Operation kEventsRemoveOperation{
     .handle = events_remove_route,
     .description = R"json({
-  "summary": "Remove an event, or the events of a key",
-  "description": "Takes either `offset` or `key`. Repeat it with `after` while the response has `next`. A compacted topic keeps the latest event of each key.",
-  "parameters": ["removal_offset", "removal_partition", "removal_key", "removal_after", "removal_dry_run", "timeout"],
+  "summary": "Remove an event, or the events that a filter selects",
+  "description": "Takes either `offset`, or a filter and then also a pattern. Dead letters, replayed copies and delayed events go too. Repeat it with `after` while the response has `next`. A compacted topic keeps the latest event of each key.",
+  "parameters": ["removal_offset", "removal_partition", "removal_key", "removal_header", "removal_source", "removal_keep_current", "removal_after", "removal_dry_run", "timeout"],
   "headers": ["Weir-Durability"],
-  "responses": {"200": {"description": "How many events were removed. It is 0 if none was left.", "content": {"application/json": {"schema": {"type": "object", "required": ["topic", "removed"], "properties": {"topic": {"type": "string"}, "removed": {"type": "integer"}, "dry_run": {"const": true}, "next": {"type": "string"}}}}}}},
+  "responses": {"200": {"description": "How many events and copies were removed. Both are 0 if none was left.", "content": {"application/json": {"schema": {"type": "object", "required": ["topic", "removed", "copies"], "properties": {"topic": {"type": "string"}, "removed": {"type": "integer"}, "copies": {"type": "integer"},
+    "current": {"type": "array", "items": {"type": "object", "required": ["topic"], "properties": {"topic": {"type": "string"}, "key": {"type": "string"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}}}},
+    "dry_run": {"const": true}, "next": {"type": "string"}}}}}}},
   "problems": [404, 409, 504, 507]
 })json",
 };

@@ -19,7 +19,9 @@
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/claim_routes.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -36,9 +38,9 @@ namespace {
 
 enum class Then : std::uint8_t { answer = 1, barrier = 2 };
 
-Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, std::uint32_t timeout_ms, Then then) {
+Answer respond_to_change(std::shared_ptr<Connection> connection, wire::GroupChange asked, Written written,
+                         std::uint32_t timeout_ms, Then then) {
   const auto& thread = connection->thread_ptr();
-  const Written written = co_await write_for(*connection, asked, timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (then == Then::barrier && !std::holds_alternative<wire::Refused>(outcome)) {
@@ -49,6 +51,38 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
   Response response = group_response(asked, outcome, status->epoch);
   add_write_headers(response, *status);
   co_return response;
+}
+
+Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, std::uint32_t timeout_ms, Then then) {
+  Written written = co_await write_for(*connection, asked, timeout_ms);
+  co_return co_await respond_to_change(std::move(connection), std::move(asked), std::move(written), timeout_ms, then);
+}
+
+Answer foresee_declaration(std::shared_ptr<NetThread> thread, GroupPlan plan) {
+  const auto refused = co_await thread->gateway().call(&ConsumerGroups::foresee, plan.change);
+  if (refused) { co_return to_response(failure_of(*refused, Retry::safe)); }
+  const auto status = co_await thread->status();
+  if (status->level.in_force < plan.change.level()) {
+    co_return to_response(older_members("'from' needs all members upgraded; send If-None-Match: * with it"));
+  }
+  Response response = json_response(plan_json(plan));
+  response.is_dry_run = true;
+  co_return response;
+}
+
+Answer declare_group(std::shared_ptr<Connection> connection, GroupDeclaration asked) {
+  constexpr int kPlansMax = 3;  // a plan is outdated only by another PUT, or by an event that the next plan finds
+  for (int plans = 1;; ++plans) {
+    const auto plan = co_await plan_declaration(connection->thread_ptr(), asked);
+    if (!plan) { co_return to_response(plan.error()); }
+    if (asked.is_dry_run) { co_return co_await foresee_declaration(connection->thread_ptr(), *plan); }
+    if (plan->passes) { co_return to_response(passes_event(asked.change.group, *plan->passes)); }
+    const Written written = co_await write_for(*connection, plan->change, asked.timeout_ms);
+    const auto* const refused = written ? std::get_if<wire::Refused>(&*written) : nullptr;
+    if (refused == nullptr || refused->kind != wire::RefusalKind::moved_on || plans == kPlansMax) {
+      co_return co_await respond_to_change(connection, plan->change, written, asked.timeout_ms, Then::barrier);
+    }
+  }
 }
 
 /// `timeout=` of a request that names a lease or a waiting event. Its other parameters were checked before.
@@ -166,7 +200,7 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await pass_barrier(thread, *timeout);
+  const auto passed = co_await confirm_read(thread, request, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery visible{.includes = [caller = request->caller](std::string_view name) {
     return allows(caller, wire::Verb::group, name);
@@ -182,7 +216,7 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await pass_barrier(thread, *timeout);
+  const auto passed = co_await confirm_read(thread, request, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery only{.from = group, .last = group};
   const auto found = co_await thread->gateway().call(&ConsumerGroups::groups, only);
@@ -197,25 +231,29 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
 
 Answer group_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
+  const auto query = Query::parse(request->query, {"timeout", "dry_run"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const auto options = change_options(*query, thread->limits());
+  if (!options) { co_return to_response(options.error()); }
   const auto status = co_await thread->status();
   auto put = parse_group_put(*request, std::move(group), lineage_of(*status), wall_clock_ms());
   if (!put) { co_return to_response(put.error()); }
   if (const auto decision = authorize(request->caller, put->change); !decision) {
     co_return to_response(decision.error());
   }
-  auto asked = co_await change_of(thread, *std::move(put), request->caller, *timeout);
+  auto asked = co_await change_of(thread, *put, request->caller, options->timeout_ms);
   if (!asked) { co_return to_response(asked.error()); }
-  Response response = co_await change(connection, *std::move(asked), *timeout, Then::barrier);
-  co_return response;
+  const GroupDeclaration declaration{.change = *std::move(asked),
+                                     .skips = put->skips,
+                                     .is_dry_run = options->is_dry_run,
+                                     .timeout_ms = options->timeout_ms};
+  co_return co_await declare_group(connection, declaration);
 }
 
 Answer group_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   Response response{.status = 404};
   if (check_group(group)) {
     wire::GroupChange asked{.group = group, .action = wire::GroupAction::remove};
@@ -332,11 +370,11 @@ constexpr Operation kGroupPutOperation{
     .handle = group_put_route,
     .description = R"json({
   "summary": "Create a group, or change its topics, its place, its order or its dead letters",
-  "parameters": ["timeout"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupSettings"}, "example": {"pattern": "orders/**", "cursor": "earliest", "max_deliveries": 5, "dead_letter": "dead"}}}},
+  "parameters": ["timeout", "declared_dry_run"],
+  "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupSettings"}, "example": {"pattern": "orders/**", "from": "earliest", "max_deliveries": 5, "dead_letter": "dead"}}}},
   "headers": ["Weir-Durability"],
   "responses": {
-    "200": {"description": "Changed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}},
+    "200": {"description": "Changed, or a dry run.", "content": {"application/json": {"schema": {"oneOf": [{"$ref": "#/components/schemas/GroupChanged"}, {"$ref": "#/components/schemas/Foreseen"}]}}}},
     "201": {"description": "Created.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}
   },
   "problems": [404, 409, 410, 504, 507]

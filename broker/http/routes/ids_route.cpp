@@ -8,11 +8,11 @@
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/id_spelling.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/self_publish.hpp"
-#include "broker/service/session/barrier.hpp"
 #include "broker/service/session/certain_refusal.hpp"
 #include "values/utf8.hpp"
 
@@ -99,7 +99,7 @@ Answer id_find_route(std::shared_ptr<Connection> connection, SharedRequest reque
   auto parsed = parse_id_request(*request, topic, thread->limits());
   if (!parsed) { co_return to_response(parsed.error()); }
   // Always a linear read: a 404 from a node that lags behind would be taken for "never stored".
-  const auto passed = co_await pass_barrier(thread, parsed->timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, parsed->timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const auto plus = co_await plus_in_id(thread, request->query, topic);
   if (!plus) { co_return to_response(plus.error()); }

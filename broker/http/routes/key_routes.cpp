@@ -73,7 +73,7 @@ boost::asio::awaitable<std::expected<void, Failure>> remove_erased_events(std::s
     }
     if (!removed) { co_return std::unexpected(std::move(removed.error())); }
     if (!removed->next) { co_return std::expected<void, Failure>(); }
-    std::get<RemovalQuery::ByKey>(asked.query.events).rest = std::move(removed->next);
+    asked.query.rest = std::move(removed->next);
   }
 }
 
@@ -97,8 +97,9 @@ Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std:
   }
   const wire::TopicSettings& own = std::get<wire::TopicChanged>(*written).settings;
   if (connection->thread().senders().defaults.in_force(topic, own).compact != true) {
-    RemovalRequest asked{.query = {.topic = topic, .events = RemovalQuery::ByKey{.key = std::move(key)}},
-                         .timeout_ms = timeout_ms};
+    RemovalRequest asked{.query = {.topic = topic, .events = EventFilter{.keys = {std::move(key)}}},
+                         .timeout_ms = timeout_ms,
+                         .keeps_current = true};
     const auto removed = co_await remove_erased_events(connection->session(), std::move(asked));
     if (!removed) { co_return to_response(removed.error()); }
   }
@@ -110,7 +111,6 @@ Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std:
 Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout", "last"});
   if (!query) { co_return to_response(bad_request(query.error())); }
-  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   auto tombstone = std::make_shared<Request>(*request);
   std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
   tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});

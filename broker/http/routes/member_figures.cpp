@@ -37,11 +37,12 @@ std::string_view report_on(const std::vector<std::string>& bodies, std::string_v
   return "null";
 }
 
-/// What `node` says of its bucket. "null" if it has none, or has not responded.
-std::string_view bucket_of(std::string_view node, const std::string& own, const std::vector<std::string>& others) {
+/// What `node` says of itself under this name. "null" if it says nothing, or has not responded.
+std::string_view own_figure(std::string_view node, std::string_view name, const std::string& own,
+                            const std::vector<std::string>& others) {
   const auto body = std::ranges::find(others, node, [](const std::string& other) { return figure_of(other, "node"); });
-  if (body != others.end()) { return figure_of(*body, "bucket"); }
-  return figure_of(own, "node") == node ? figure_of(own, "bucket") : "null";
+  if (body != others.end()) { return figure_of(*body, name); }
+  return figure_of(own, "node") == node ? figure_of(own, name) : "null";
 }
 
 std::string completed_members(const std::string& own, const std::vector<std::string>& others) {
@@ -59,8 +60,10 @@ std::string completed_members(const std::string& own, const std::vector<std::str
       if (value == "null") { value = figure_of(by_leader, figure.name); }
       object.raw(figure.name, value);
     }
-    if (const std::string_view bucket = bucket_of(node, own, others); bucket != "null") {
-      object.raw("bucket", bucket);
+    for (const std::string_view name : {"phase", "bucket"}) {
+      if (const std::string_view value = own_figure(node, name, own, others); value != "null") {
+        object.raw(name, value);
+      }
     }
     object.end();
   }

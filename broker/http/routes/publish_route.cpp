@@ -171,7 +171,7 @@ constexpr Operation kPublishOperation{
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
   "parameters": ["id", "idempotency_key", "source", "key", "expect", "expected_partition", "ack", "timeout", "trace", "lines", "id_from", "id_join", "keep", "atomic", "delay", "deliver_at", "last", "ttl", "replace", "id_reuse", "status", "body",
-    "id_header", "key_header", "trace_header"],
+    "id_header", "key_header", "source_header", "ttl_header", "last_header", "trace_header"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},
     "application/x-ndjson": {"schema": {"$ref": "#/components/schemas/NewEvent"}, "example": "{\"id\":\"o-1\",\"data\":{\"sku\":\"A1\"}}\n{\"id\":\"o-2\",\"key\":\"A7\",\"data\":{\"sku\":\"A7\"}}\n"},

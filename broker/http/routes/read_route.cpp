@@ -13,6 +13,7 @@
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
 
@@ -79,7 +80,7 @@ asio::awaitable<std::expected<Page, Failure>> collect(std::shared_ptr<Connection
   co_return page;
 }
 
-Response finished_pull(const HttpSubscription& subscription, PullBody& body, const Page& page,
+Response finished_pull(const Request& request, const HttpSubscription& subscription, PullBody& body, const Page& page,
                        const NodeStatus& status) {
   const Delivery& delivery = subscription.delivery();
   const bool single = delivery.has_offsets();
@@ -93,13 +94,15 @@ Response finished_pull(const HttpSubscription& subscription, PullBody& body, con
   if (delivery.is_closed()) { response.add_header("Weir-Closed", "true"); }
   response.add_header("Weir-Node", node_header(status));
   if (no_content) { return response; }
-  body.finish(
-      response,
-      {.cursor = page.cursor, .next = single ? std::optional(page.next) : std::nullopt, .up_to_date = page.up_to_date});
+  body.finish(response, {.cursor = page.cursor,
+                         .next = single ? std::optional(page.next) : std::nullopt,
+                         .up_to_date = page.up_to_date,
+                         .is_stale = request.is_stale});
   return response;
 }
 
-Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscription> subscription) {
+Answer pull(std::shared_ptr<Connection> connection, SharedRequest request,
+            std::shared_ptr<HttpSubscription> subscription) {
   const ReadScope& plan = subscription->delivery().plan();
   const auto deadline = Clock::now() + std::chrono::milliseconds(plan.wait_ms);
   PullBody body(subscription->rendering(), subscription->epoch());
@@ -109,6 +112,14 @@ Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscrip
     while (page && body.count() == 0 && !subscription->delivery().finished() && Clock::now() < deadline &&
            !connection->gone() && !connection->draining() && connection->visitor().is_admitted()) {
       co_await wait_for_events(connection, subscription, deadline);
+      // That nothing has arrived at a stale node says nothing.
+      if (!request->is_stale && connection->thread().gateway().currency() == Currency::stale) {
+        Decision current = co_await require_current(connection->thread_ptr(), kWaitMsMax);
+        if (!current) {
+          page = std::unexpected(std::move(current.error()));
+          break;
+        }
+      }
       page = co_await collect(connection, subscription, &body);
     }
     connection->end_watch();
@@ -125,7 +136,7 @@ Answer pull(std::shared_ptr<Connection> connection, std::shared_ptr<HttpSubscrip
   }
   if (!page) { co_return to_response(page.error()); }
   const auto status = co_await connection->thread().status();
-  co_return finished_pull(*subscription, body, *page, *status);
+  co_return finished_pull(*request, *subscription, body, *page, *status);
 }
 
 /// Reads the first page before anything is written, so that an error can still be the answer. A replay that ends with
@@ -138,7 +149,7 @@ Answer pull_then_stream(std::shared_ptr<Connection> connection, SharedRequest re
   if (!page) { co_return to_response(page.error()); }
   if (plan.mode == Mode::replay && subscription->delivery().finished() && !page->behind) {
     const auto status = co_await connection->thread().status();
-    co_return finished_pull(*subscription, body, *page, *status);
+    co_return finished_pull(*request, *subscription, body, *page, *status);
   }
   StreamBeginning beginning{.text = body.take_text(), .behind = std::move(page->behind)};
   co_await serve_stream(connection, request, subscription, std::move(beginning));
@@ -177,7 +188,7 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
   }
   Response response;
   if (mode == Mode::pull || mode == Mode::long_poll) {
-    response = co_await pull(connection, *subscription);
+    response = co_await pull(connection, request, *subscription);
   } else {
     response = co_await pull_then_stream(connection, request, *subscription);
   }
@@ -223,7 +234,7 @@ constexpr Operation kReadOperation{
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
-  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "only_key", "only_header", "data", "missing", "consistency", "min_position", "timeout",
+  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "removals", "only_key", "only_header", "only_source", "data", "missing", "consistency", "min_position", "timeout",
     "accept_of_read", "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
@@ -239,7 +250,7 @@ constexpr Operation kReadOperation{
     "101": {"description": "The connection is a WebSocket."},
     "204": {"description": "Nothing arrived within `wait`, the topic is closed, or a stream with an end is complete."}
   },
-  "problems": [404, 406, 410, 426]
+  "problems": [404, 406, 410, 416, 426]
 })json",
 };
 

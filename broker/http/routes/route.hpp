@@ -56,16 +56,17 @@ inline constexpr Traits kReturnsEvents = 8U;  ///< like a GET, its response is w
 inline constexpr Traits kUpgrades = 16U;      ///< may become a WebSocket
 inline constexpr Traits kHealthCheck = 32U;   ///< served beyond the limit of connections
 inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's replica, so `Weir-Min-Cursor` applies
-/// Reads this node's tables itself, so it waits until they are whole after a start. open_read() does so for events.
-inline constexpr Traits kReadsTables = 128U;
+/// Reads replicated state other than events, and takes `consistency`. Without kReadsReplica it calls confirm_read().
+inline constexpr Traits kReadsState = 128U;
 /// Also served without a token. Its handler then says no more than the status.
 inline constexpr Traits kOpenStatus = 256U;
-inline constexpr Traits kAudited = 512U;    ///< administrative, so the audit trail has a line for it
-inline constexpr Traits kEndless = 1024U;   ///< its response goes on until the client leaves
-inline constexpr Traits kHidesKey = 2048U;  ///< its line in the audit trail lacks the parameter `key`
+inline constexpr Traits kAudited = 512U;       ///< administrative, so the audit trail has a line for it
+inline constexpr Traits kEndless = 1024U;      ///< its response goes on until the client leaves
+inline constexpr Traits kHidesFilter = 2048U;  ///< its line in the audit trail lacks `key`, `header` and `source`
+/// Takes a body. Every other route refuses one that says something, and its handler gets none.
 inline constexpr Traits kReadsBody = 4096U;
 
-/// The conditions that a route honours, combined with `|`. A route that changes something refuses all others with 400.
+/// The conditions and headers that a route honours, combined with `|`. It refuses all others with 400 (router.hpp).
 using Conditions = unsigned;
 inline constexpr Conditions kIfMatch = 1U;   ///< with an ETag
 inline constexpr Conditions kIfExists = 2U;  ///< `If-Match: *`
@@ -73,6 +74,10 @@ inline constexpr Conditions kIfNoneMatch = 4U;
 inline constexpr Conditions kExpect = 8U;  ///< `expect` and Weir-Expect
 inline constexpr Conditions kDelay = 16U;  ///< `delay` of events, and Weir-Delay
 inline constexpr Conditions kDryRun = 32U;
+inline constexpr Conditions kEventFields = 64U;  ///< Weir-Id, Weir-Key, Weir-Source and Weir-H-*
+inline constexpr Conditions kMarks = 128U;       ///< Weir-Ttl and Weir-Last
+/// Weir-Offset, which marks a relayed event, as `weir push` sends it. Its other headers describe the original.
+inline constexpr Conditions kRelayed = 256U;
 
 struct Route {
   std::string_view name;  ///< the label in metrics, and the operationId

@@ -5,7 +5,6 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/runtime/hop.hpp"
-#include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
 
@@ -25,24 +24,19 @@ std::optional<Failure> refuse_parameters(const Request& request) {
   return bad_request("this route takes no parameters");
 }
 
-std::uint32_t timeout_in(std::string_view query, std::uint32_t default_ms) {
-  constexpr std::string_view kName = "timeout=";
+std::string_view query_part(std::string_view query, std::string_view prefix) {
   while (!query.empty()) {
     const std::size_t end = std::min(query.find('&'), query.size());
-    const std::string_view part = query.substr(0, end);
-    if (part.starts_with(kName)) { return parse_timeout(part.substr(kName.size()), default_ms).value_or(default_ms); }
+    if (query.starts_with(prefix)) { return query.substr(0, end); }
     query.remove_prefix(std::min(end + 1, query.size()));
   }
-  return default_ms;
+  return {};
 }
 
-boost::asio::awaitable<std::optional<Response>> await_tables(std::shared_ptr<Connection> connection) {
-  const std::uint32_t timeout_ms = connection->thread().limits().publish_timeout_ms;
-  const auto caught_up = co_await await_first_catch_up(connection->thread_ptr(), timeout_ms);
-  if (!caught_up) { co_return to_response(caught_up.error()); }
-  // The rest of the log may have had the first token, or the end of this one.
-  if (!connection->visitor().is_admitted()) { co_return to_response(connection->visitor().refusal()); }
-  co_return std::nullopt;
+std::uint32_t timeout_in(std::string_view query, std::uint32_t default_ms) {
+  constexpr std::string_view kName = "timeout=";
+  const std::string_view part = query_part(query, kName);
+  return part.empty() ? default_ms : parse_timeout(part.substr(kName.size()), default_ms).value_or(default_ms);
 }
 
 boost::asio::awaitable<Written> write_for(Connection& connection, WriteContent content, std::uint32_t timeout_ms) {

@@ -21,11 +21,10 @@ namespace weir::broker::http {
 /// For routes without parameters: the problem if the request has any.
 [[nodiscard]] std::optional<Failure> refuse_parameters(const Request& request);
 
+/// The first parameter that begins with `prefix`, as it was sent; empty if there is none.
+[[nodiscard]] std::string_view query_part(std::string_view query, std::string_view prefix);
 /// `timeout=`, whatever else the query has; the route will check it.
 [[nodiscard]] std::uint32_t timeout_in(std::string_view query, std::uint32_t default_ms);
-
-/// For kReadsTables. Empty if the route may be served.
-[[nodiscard]] boost::asio::awaitable<std::optional<Response>> await_tables(std::shared_ptr<Connection> connection);
 
 /// ClientSession::write() for the client of this connection.
 [[nodiscard]] boost::asio::awaitable<Written> write_for(Connection& connection, WriteContent content,

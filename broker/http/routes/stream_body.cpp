@@ -114,13 +114,17 @@ void StreamBody::append_step(std::string& out, const Step& step) const {
   for (const ReadEvent& event : step.events) { bodies += event.body_bytes; }
   constexpr std::size_t kMembers = 256;
   out.reserve(out.size() + bodies + step.events.size() * kMembers);
+  const auto left_before = left.transform([&](std::uint64_t count) { return count + to_come; });
+  for (const RetractionNotice& notice : step.notices) {
+    const std::string& epoch = subscription_->epoch();
+    const std::string id = notice.after ? format_cursor({epoch, *notice.after, notice.context, left_before}) : "";
+    text_.append_control(out, notice_name(notice), notice_members(notice, epoch), id);
+  }
   if (step.removal) {
     const std::string_view topic = *subscription_->delivery().plan().single_topic();
     text_.append_control(out, "removed", removed_members(topic, *step.removal), {});
   }
-  if (step.gap) {
-    append_gap(out, *step.gap, left.transform([&](std::uint64_t count) { return count + to_come; }));
-  }
+  if (step.gap) { append_gap(out, *step.gap, left_before); }
   const CursorContext context = subscription_->delivery().context();
   for (const ReadEvent& event : step.events) {
     --to_come;

@@ -106,6 +106,13 @@ asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_
 
 asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_subscription(
     std::shared_ptr<Connection> connection, ReadQuery plan) {
+  if (connection->visitor().caller()) {
+    connection->visitor().require([selector = plan.selector](const Caller& caller) {
+      ReadScope scope;
+      scope.selector = selector;
+      return authorize(caller, scope);
+    });
+  }
   LateWatch watch(connection);
   const HasLeft has_left = watch.has_left();
   auto opened = co_await HttpSubscription::open(connection->session(), std::move(plan), has_left);

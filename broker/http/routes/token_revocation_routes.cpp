@@ -5,6 +5,7 @@
 #include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -126,7 +127,6 @@ Answer revocation_put_route(std::shared_ptr<Connection> connection, SharedReques
 Answer revocation_lift_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto asked = parse_subject(*request, connection->thread().limits());
   if (!asked) { co_return to_response(asked.error()); }
-  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   co_return co_await change_revocation(connection, *asked);
 }
 
@@ -159,7 +159,7 @@ Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest r
   }
   const auto from = values::parse_count(query->get("from").value_or("0"), 0, kNumberLimit);
   if (!from) { co_return to_response(bad_request("from must be the `next` of a page")); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   RevokedSubjects revoked = thread->credentials().revoked();
   if (const auto subject = query->get("subject")) {

@@ -1,5 +1,5 @@
-// Tokens: creates, lists and removes them, and turns one into a cookie (docs/api/access.md#rights). A token's text is
-// in no answer but the one that creates it.
+// Tokens: creates, changes, lists and removes them, and turns one into a cookie (docs/api/access.md#rights). A token's
+// text is in no answer but the one that creates it.
 #include "broker/http/routes/token_routes.hpp"
 
 #include <algorithm>
@@ -12,7 +12,9 @@
 #include "broker/http/api/token_request.hpp"
 #include "broker/http/message/bearer.hpp"
 #include "broker/http/message/origin.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -74,16 +76,75 @@ void add_rate_members(JsonObject& object, const wire::PublishRate& rate) {
   if (rate.bytes_per_s != 0) { object.text("byte_rate", values::show_byte_rate(rate.bytes_per_s)); }
 }
 
+void add_token_options(JsonObject& object, const Token& token) {
+  object.text_or_null("expires", token.expires_ms == 0 ? std::string{} : format_time(token.expires_ms));
+  if (token.in_url) { object.raw("in_url", "true"); }
+  add_rate_members(object, token.rate);
+}
+
 std::string token_json(const std::string& name, const Token& token, const std::string& text) {
   std::string json;
   JsonObject object(json);
   object.text("name", name).raw("allow", grants_json(token.grants)).text("created", format_time(token.created_ms));
-  object.text_or_null("expires", token.expires_ms == 0 ? std::string{} : format_time(token.expires_ms));
-  if (token.in_url) { object.raw("in_url", "true"); }
-  add_rate_members(object, token.rate);
+  add_token_options(object, token);
   if (!text.empty()) { object.text("token", text); }
   object.end();
   return json;
+}
+
+std::string token_settings_json(const Token& token) {
+  std::string json;
+  JsonObject object(json);
+  object.raw("allow", grants_json(token.grants));
+  add_token_options(object, token);
+  object.end();
+  return json;
+}
+
+/// What a PUT asks for, beside the token that has its name.
+struct TokenPut {
+  wire::TokenChange change;
+  std::optional<Token> known;
+
+  [[nodiscard]] bool has_its_digest() const { return known && known->digest == change.digest; }
+  [[nodiscard]] Token after() const {
+    Token token = Token::of(change, known ? known->created_ms : wall_clock_ms());
+    if (known && std::ranges::is_permutation(known->grants, token.grants)) { token.grants = known->grants; }
+    return token;
+  }
+  /// Where a token cannot change yet, a retry of "in 90 days" must still succeed, though it names a later moment.
+  [[nodiscard]] bool changes_nothing(wire::Level level) const {
+    constexpr std::uint64_t kRetryMs = 60'000;
+    if (!has_its_digest()) { return false; }
+    Token token = after();
+    const bool is_retry = known->expires_ms != 0 && token.expires_ms - known->expires_ms <= kRetryMs &&
+                          wall_clock_ms() <= known->created_ms + kRetryMs;
+    if (level < wire::Level::declarations && is_retry) { token.expires_ms = known->expires_ms; }
+    return token == *known;
+  }
+};
+
+std::optional<Token> stored_token(NetThread& thread, const std::string& name) {
+  const auto table = thread.credentials().table();
+  const auto found = table->find(name);
+  return found == table->end() ? std::nullopt : std::optional(found->second);
+}
+
+/// Without a digest, it compares only the settings.
+Response foresee_token(const TokenPut& put, wire::Level level) {
+  if (put.known && put.change.digest != wire::TokenDigest{} && !put.has_its_digest()) {
+    return to_response(failure_of(token_exists(put.change.name), Retry::safe));
+  }
+  if (put.has_its_digest() && !put.changes_nothing(level) && level < wire::Level::declarations) {
+    return to_response(older_members("a token can change only once all members are upgraded"));
+  }
+  Response response = json_response({});
+  JsonObject object(response.body);
+  object.raw("dry_run", "true").raw("before", put.known ? token_settings_json(*put.known) : "null");
+  object.raw("after", token_settings_json(put.changes_nothing(level) ? *put.known : put.after())).end();
+  response.body += '\n';
+  response.is_dry_run = true;
+  return response;
 }
 
 Failure refusal_of(const NewToken& token, const wire::Refused& refused) {
@@ -122,19 +183,10 @@ Response session_cookie(Connection& connection, const Request& request, std::str
   return response;
 }
 
-Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
-  const auto thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  if (!request->caller) {
-    if (const auto checked = check_first(*connection, *request); !checked) { co_return to_response(checked.error()); }
-  }
-  auto change = parse_token_put(*request, std::move(name), wall_clock_ms());
-  if (!change) { co_return to_response(change.error()); }
-  auto token = new_token(*std::move(change));
+Answer store_token(std::shared_ptr<Connection> connection, TokenPut put, std::uint32_t timeout_ms) {
+  const auto token = new_token(put.change);
   if (!token) { co_return to_response(token.error()); }
-  if (!request->caller) { token->change.action = wire::TokenAction::create_first; }
-  const Written written = co_await change_token(connection, token->change, *timeout);
+  const Written written = co_await change_token(connection, token->change, timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
@@ -142,17 +194,43 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   }
   const auto* changed = std::get_if<wire::TokenChanged>(&outcome);
   if (changed == nullptr) { co_return unexpected_answer(); }
-  Token stored{.digest = {},
-               .grants = token->change.grants,
-               .created_ms = wall_clock_ms(),
-               .expires_ms = token->change.expires_ms,
-               .in_url = token->change.in_url,
-               .rate = token->change.rate};
-  const auto table = thread->credentials().table();
-  if (const auto found = table->find(token->change.name); found != table->end()) { stored = found->second; }
-  Response response = json_response(token_json(token->change.name, stored, token->text) + '\n');
+  Token stored = put.after();
+  if (const auto applied = stored_token(connection->thread(), put.change.name)) {
+    stored.created_ms = applied->created_ms;
+  }
+  Response response = json_response(token_json(put.change.name, stored, token->text) + '\n');
   response.status = changed->what == wire::TokenWhat::created ? 201 : 200;
   co_return response;
+}
+
+Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
+  const auto thread = connection->thread_ptr();
+  const auto query = Query::parse(request->query, {"timeout", "dry_run"});
+  if (!query) { co_return to_response(bad_request(query.error())); }
+  const auto options = change_options(*query, thread->limits());
+  if (!options) { co_return to_response(options.error()); }
+  if (!request->caller) {
+    if (const auto checked = check_first(*connection, *request); !checked) { co_return to_response(checked.error()); }
+  }
+  const auto passed = co_await pass_barrier(thread, options->timeout_ms);
+  if (!passed) { co_return to_response(passed.error()); }
+  const auto status = co_await thread->status();
+  // Somebody without a token learns nothing of one that was created meanwhile.
+  const auto known = request->caller ? stored_token(*thread, name) : std::nullopt;
+  if (!known && request->field("if-match")) {
+    co_return to_response(Failure{.kind = FailureKind::expectation_failed, .detail = "there is no token of this name"});
+  }
+  auto change = parse_token_put(*request, std::move(name), wall_clock_ms(), known ? known->expires_ms : 0);
+  if (!change) { co_return to_response(change.error()); }
+  TokenPut put{.change = *std::move(change), .known = known};
+  if (options->is_dry_run) { co_return foresee_token(put, status->level.in_force); }
+  if (put.changes_nothing(status->level.in_force)) {
+    co_return json_response(token_json(put.change.name, *known, {}) + '\n');
+  }
+  if (known && !put.has_its_digest()) { co_return to_response(failure_of(token_exists(put.change.name), Retry::safe)); }
+  if (known) { put.change.action = wire::TokenAction::replace; }
+  if (!request->caller) { put.change.action = wire::TokenAction::create_first; }
+  co_return co_await store_token(connection, put, options->timeout_ms);
 }
 
 Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
@@ -160,7 +238,6 @@ Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
   if (const auto checked = check_token_name(name); !checked) { co_return to_response(checked.error()); }
-  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   wire::TokenChange change{.name = std::move(name), .action = wire::TokenAction::remove};
   const Written written = co_await change_token(connection, std::move(change), *timeout);
   if (!written) { co_return to_response(written.error()); }
@@ -175,7 +252,7 @@ Answer tokens_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await pass_barrier(thread, *timeout);
+  const auto passed = co_await confirm_read(thread, request, *timeout);
   if (!passed) { co_return to_response(passed.error()); }
   std::string json = R"({"tokens":[)";
   const auto table = thread->credentials().table();
@@ -252,22 +329,22 @@ constexpr Operation kTokensOperation{
 constexpr Operation kTokenPutOperation{
     .handle = token_put_route,
     .description = R"json({
-  "summary": "Create a token",
-  "description": "The first one must be an admin's. From then on, every request needs a token.",
-  "parameters": ["timeout"],
+  "summary": "Create or change a token",
+  "description": "The first one must be an admin's. From then on, every request needs a token. A PUT with a token's digest replaces its settings.",
+  "parameters": ["timeout", "declared_dry_run"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["allow"], "properties": {
     "allow": {"type": "array", "items": {"type": "string"}},
-    "expires": {"type": "string", "description": "A duration such as `90d`, or a time."},
+    "expires": {"type": ["string", "null"], "description": "A duration such as `90d`, or a time."},
     "in_url": {"type": "boolean", "description": "Accept it as `?access_token=`."},
     "rate": {"type": "string", "description": "The events that it may publish on each node, such as `20/s`."},
     "byte_rate": {"type": "string", "description": "The same in bytes, such as `1MiB/s`."},
     "digest": {"type": "string", "description": "The SHA-256 of a token that the client has made itself."}
   }}, "example": {"allow": ["admin"]}}}},
   "responses": {
-    "200": {"description": "The token was there before.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}},
+    "200": {"description": "The token was there before, or a dry run.", "content": {"application/json": {"schema": {"oneOf": [{"$ref": "#/components/schemas/Token"}, {"$ref": "#/components/schemas/Foreseen"}]}}}},
     "201": {"description": "Created. `token` is shown only this once.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
   },
-  "problems": [409, 504, 507]
+  "problems": [404, 409, 412, 504, 507]
 })json",
 };
 

@@ -8,8 +8,8 @@
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/http/api/event_json.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
-#include "broker/service/session/barrier.hpp"
 #include "values/quantity.hpp"
 
 namespace weir::broker::http {
@@ -77,7 +77,7 @@ Answer delayed_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   auto page = parse_delayed(*request, topic);
   if (!page) { co_return to_response(page.error()); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const auto known = co_await thread->gateway().call(&Node::topic, topic);
   const std::uint64_t count = known ? known->delayed : 0;

@@ -5,10 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/admin/admin.hpp"
+#include "broker/core/state/query/omitted_settings.hpp"
 #include "broker/core/state/query/topic_condition.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/uncounted_effects.hpp"
 #include "broker/http/routes/route_parts.hpp"
+#include "broker/http/routes/topic_json.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/metrics/topic_counts.hpp"
@@ -101,32 +105,91 @@ asio::awaitable<Decision> foresee_condition(std::shared_ptr<NetThread> thread, w
   co_return Decision{};
 }
 
+/// A change that tightens no limit deletes nothing that retention would not delete anyway.
+bool is_stricter(const RetentionLimits& after, const RetentionLimits& before) {
+  const auto is_lower = [](std::uint64_t limit, std::uint64_t other) {
+    return limit != 0 && (other == 0 || limit < other);
+  };
+  return is_lower(after.age_ms, before.age_ms) || is_lower(after.bytes, before.bytes) ||
+         is_lower(after.count, before.count);
+}
+
+/// A topic that gets its first window loses nothing by that if it is younger than the window.
+bool loses_ids(const TopicInfo& topic, const wire::TopicSettings& before, const wire::TopicSettings& after,
+               const RetentionLimits& broker) {
+  const bool is_young = before.dedup_ms == wire::Setting{} && after.dedup_ms.kind == wire::Setting::Kind::value &&
+                        topic.since_ms + after.dedup_ms.value > wall_clock_ms();
+  return !is_young && keeps_ids_for_less(before, after, broker);
+}
+
+/// The next topics that may match. A single topic is looked up, as any number of names may begin with its own.
+asio::awaitable<TopicPage> next_candidates(std::shared_ptr<NetThread> thread, Pattern pattern, std::string after) {
+  TopicPage page;
+  if (pattern.is_topic()) {
+    auto known = co_await thread->gateway().call(&Node::topic, pattern.text());
+    if (known) { page.topics.push_back(*std::move(known)); }
+  } else {
+    const TopicQuery query{.prefix = std::string(pattern.prefix()), .after = std::move(after)};
+    page = co_await thread->gateway().call(&Node::topics, query);
+  }
+  co_return page;
+}
+
+/// The members `before` and `after` of a response.
+struct SettingsChange {
+  std::string before = "null";
+  std::string after = "null";
+};
+
+std::string row_settings_json(const Defaults::Row* row) {
+  return row == nullptr ? "null" : pattern_settings_json(row->settings, row->senders, row->quota);
+}
+
+SettingsChange change_of_topic(const std::optional<TopicInfo>& known, const wire::TopicChange& asked,
+                               const NetThread& thread) {
+  const wire::SenderSettings senders = thread.senders().own(asked.topic);
+  const KafkaConfigs configs = thread.kafka_configs()->of(asked.topic);
+  TopicInfo after = known.value_or(TopicInfo{});
+  after.settings = asked.applied_to(after.settings);
+  if (asked.partitions > 1) { after.partitions.resize(asked.partitions); }
+  const bool keeps_others = asked.action == wire::TopicAction::change;
+  return {.before = known ? own_settings_json(*known, senders, configs) : "null",
+          .after = own_settings_json(after, asked.senders.applied_to(keeps_others ? senders : wire::SenderSettings{}),
+                                     asked.kafka_configs ? KafkaConfigs::of(*asked.kafka_configs) : configs)};
+}
+
 Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, SettingsAfter settings_of,
-                    UncountedEffects uncounted) {
+                    UncountedEffects uncounted, std::optional<SettingsChange> change) {
+  const RetentionLimits broker = thread->limits().retention;
   DryRunLosses losses;
-  TopicQuery query{.prefix = std::string(pattern.prefix())};
+  std::string next_after;
   do {
-    TopicPage page = co_await thread->gateway().call(&Node::topics, query);
+    TopicPage page = co_await next_candidates(thread, pattern, next_after);
     for (const TopicInfo& topic : page.topics) {
       if (!pattern.matches(topic.name)) { continue; }
       const std::optional<wire::TopicSettings> after = settings_of(topic);
       WouldLose lost = retained_events(topic);
       if (after) {
-        uncounted.add_change(thread->senders().defaults.in_force(topic.name, topic.settings), *after);
-        lost = co_await beyond_retention(thread, topic, limits_of(thread->limits().retention, *after));
+        const wire::TopicSettings before =
+            thread->senders().defaults.effective(topic.name, topic.settings, thread->kafka_configs()->of(topic.name));
+        uncounted.add_change(before, *after);
+        if (loses_ids(topic, before, *after, broker)) { uncounted.add_shorter_dedup(); }
+        if (!is_stricter(limits_of(broker, *after), limits_of(broker, before))) { continue; }
+        lost = co_await beyond_retention(thread, topic, limits_of(broker, *after));
       } else {
         uncounted.add_removal();
       }
       if (!lost) { co_return to_response(lost.error()); }
       if (*lost > 0 || !after) { losses.add(topic, *lost, !after); }
     }
-    query.after = std::move(page.next_after);
-  } while (!query.after.empty());
+    next_after = std::move(page.next_after);
+  } while (!next_after.empty());
   Response response = json_response({});
   JsonObject object(response.body);
   object.raw("dry_run", "true").number("topics", losses.topics).number("events", losses.events);
   object.raw("losses", '[' + losses.listed + ']');
   if (const std::string effects = uncounted.json(); !effects.empty()) { object.raw("not_counted", effects); }
+  if (change) { object.raw("before", change->before).raw("after", change->after); }
   object.end();
   response.body += '\n';
   response.is_dry_run = true;
@@ -152,25 +215,36 @@ std::expected<ChangeOptions, Failure> change_options(const Request& request, con
   return change_options(*query, limits);
 }
 
-Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked, std::uint32_t timeout_ms) {
+Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,
+                      std::vector<wire::TopicChange> assumed, std::uint32_t timeout_ms) {
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const Decision foreseen = co_await foresee_condition(thread, asked);
   if (!foreseen) { co_return to_response(foreseen.error()); }
   Defaults defaults = thread->senders().defaults;
-  UncountedEffects uncounted;
-  if (asked.is_of_pattern()) {
-    const wire::Outcome outcome = defaults.change(asked);
+  SettingsChange change{.before = row_settings_json(defaults.find(asked.topic))};
+  if (asked.is_of_pattern()) { assumed.push_back(asked); }
+  for (const wire::TopicChange& each : assumed) {
+    const wire::Outcome outcome = defaults.change(each);
     if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
       co_return to_response(failure_of(*refused, Retry::safe));
     }
-    if (const Defaults::Row* const row = defaults.find(asked.topic)) { uncounted.add_future(row->settings); }
+  }
+  const auto refused = co_await thread->gateway().call(&Admin::foresee, asked, defaults);
+  if (refused) { co_return to_response(failure_of(*refused, Retry::safe)); }
+  UncountedEffects uncounted;
+  if (asked.is_of_pattern()) {
+    const Defaults::Row* const row = defaults.find(asked.topic);
+    if (row != nullptr) { uncounted.add_future(row->settings); }
+    change.after = row_settings_json(row);
   } else {
     const auto known = co_await thread->gateway().call(&Node::topic, asked.topic);
     const bool needs_topic = asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change;
     if (!known && needs_topic) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
     if (!known) { uncounted.add_future(defaults.in_force(asked.topic, asked.settings)); }
+    change = change_of_topic(known, asked, *thread);
   }
+  const auto shown = asked.action == wire::TopicAction::remove ? std::nullopt : std::optional(change);
   const SettingsAfter settings_of = [&](const TopicInfo& topic) -> std::optional<wire::TopicSettings> {
     if (!asked.is_of_pattern() && asked.action == wire::TopicAction::remove) { return std::nullopt; }
     const bool keeps_own = asked.is_of_pattern() || asked.action == wire::TopicAction::create;
@@ -178,7 +252,7 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
                                                                    : thread->kafka_configs()->of(topic.name);
     return defaults.effective(topic.name, keeps_own ? topic.settings : asked.applied_to(topic.settings), configs);
   };
-  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted);
+  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted, shown);
 }
 
 Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms) {
@@ -186,7 +260,7 @@ Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::
   if (!passed) { co_return to_response(passed.error()); }
   const SettingsAfter removes_all = [](const TopicInfo& /*topic*/) { return std::nullopt; };
   const UncountedEffects none;
-  co_return co_await tally_losses(thread, pattern, removes_all, none);
+  co_return co_await tally_losses(thread, pattern, removes_all, none, std::nullopt);
 }
 
 }  // namespace weir::broker::http

@@ -5,6 +5,7 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/message/query.hpp"
@@ -23,9 +24,9 @@ struct ChangeOptions {
 /// For a request that has no others.
 [[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits);
 
-/// For a change of one topic, or of the defaults of a pattern.
+/// For a change of one topic, or of the defaults of a pattern. `assumed`: changes of patterns that it takes as done.
 [[nodiscard]] Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,
-                                    std::uint32_t timeout_ms);
+                                    std::vector<wire::TopicChange> assumed, std::uint32_t timeout_ms);
 /// For the removal of all topics that match.
 [[nodiscard]] Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms);
 

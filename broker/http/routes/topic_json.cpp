@@ -20,6 +20,11 @@ std::string with_partitions(std::string settings, const TopicInfo& topic) {
 
 }  // namespace
 
+std::string own_settings_json(const TopicInfo& topic, const wire::SenderSettings& senders,
+                              const KafkaConfigs& configs) {
+  return with_kafka_configs(with_partitions(settings_json(topic.settings, senders), topic), configs);
+}
+
 std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders, const NetThread& thread,
                        TopicDetail detail) {
   const Defaults& defaults = thread.senders().defaults;
@@ -28,10 +33,8 @@ std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& sende
   object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
   object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
   object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
-  std::string own = with_partitions(settings_json(topic.settings, senders), topic);
   const KafkaConfigs configs = thread.kafka_configs()->of(topic.name);
-  own = with_kafka_configs(std::move(own), configs);
-  object.number("bytes", topic.bytes).raw("settings", own);
+  object.number("bytes", topic.bytes).raw("settings", own_settings_json(topic, senders, configs));
   // Senders' settings are repeated only where a pattern adds to them.
   const wire::SenderSettings all = defaults.in_force(topic.name, senders);
   std::string in_force = in_force_json(defaults.effective(topic.name, topic.settings, configs),

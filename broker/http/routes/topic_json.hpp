@@ -15,5 +15,8 @@ enum class TopicDetail : std::uint8_t { row = 1, whole = 2 };
 /// With settings for senders that the thread may not know yet.
 [[nodiscard]] std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& senders,
                                      const NetThread& thread, TopicDetail detail);
+/// The `settings` of a topic.
+[[nodiscard]] std::string own_settings_json(const TopicInfo& topic, const wire::SenderSettings& senders,
+                                            const KafkaConfigs& configs);
 
 }  // namespace weir::broker::http

@@ -49,7 +49,6 @@ struct RemovalTally {
 };
 
 std::expected<RemovalStep, Failure> parse_removal(const Request& request, const HttpLimits& limits) {
-  if (!request.body.empty()) { return refuse("this route takes no body"); }
   const auto query = Query::parse(request.query, {"match", "after", "timeout", "dry_run"});
   if (!query) { return refuse(query.error()); }
   const auto match = query->get("match");

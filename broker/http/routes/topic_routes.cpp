@@ -13,6 +13,7 @@
 #include "broker/http/api/topic_settings.hpp"
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/routes/topic_json.hpp"
@@ -70,6 +71,7 @@ struct Listing {
   std::string after;
   std::optional<std::uint64_t> limit;  ///< none: all of them
   std::optional<TopicLevel> level;     ///< with `delimiter`
+  bool is_stale = false;               ///< as in Request
 };
 
 std::expected<Listing, Failure> parse_listing(const Request& request) {
@@ -78,7 +80,8 @@ std::expected<Listing, Failure> parse_listing(const Request& request) {
   Listing listing{.visible = VisibleTopics(request.caller, std::string(query->get("prefix").value_or(""))),
                   .after = std::string(query->get("after").value_or("")),
                   .limit = std::nullopt,
-                  .level = std::nullopt};
+                  .level = std::nullopt,
+                  .is_stale = request.is_stale};
   if (const auto limit = query->get("limit")) {
     listing.limit = parse_unsigned(*limit);
     if (!listing.limit || *listing.limit == 0 || *listing.limit > kTopicsLimitMax) {
@@ -145,7 +148,7 @@ asio::awaitable<std::expected<TopicPage, Failure>> first_page(std::shared_ptr<Ne
                                                               std::shared_ptr<Listing> listing, std::size_t count_max) {
   const std::string after = listing->after;
   TopicPage page = co_await next_page(thread, listing, count_max);
-  if (!page.topics.empty()) { co_return page; }
+  if (!page.topics.empty() || listing->is_stale) { co_return page; }
   auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
   if (!passed) { co_return std::unexpected(std::move(passed.error())); }
   listing->after = after;
@@ -279,9 +282,12 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   if (!added) { co_return to_response(added.error()); }
   const Decision guarded = co_await guard_omissions(thread, request->body, asked, *options);
   if (!guarded) { co_return to_response(guarded.error()); }
-  if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, options->timeout_ms); }
   const auto settled = co_await settle_quota(connection, asked, options->timeout_ms);
   if (!settled) { co_return to_response(settled.error()); }
+  const auto assumed = parse_assumed(request->body);
+  if (!assumed) { co_return to_response(assumed.error()); }
+  if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, *assumed, options->timeout_ms); }
+  if (!assumed->empty()) { co_return to_response(bad_request("assuming goes with dry_run=true")); }
   const Written written = co_await write_for(*connection, asked, options->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
@@ -335,7 +341,7 @@ Answer topics_route(std::shared_ptr<Connection> connection, SharedRequest reques
 Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string pattern) {
   const auto& thread = connection->thread_ptr();
   if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const Defaults& defaults = thread->senders().defaults;
   if (pattern.empty()) { co_return json_response(all_defaults_json(defaults, request->caller) + '\n'); }
@@ -356,7 +362,7 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
   if (topic.contains('*')) { co_return co_await defaults_route(connection, request, topic); }
   auto found = co_await thread->gateway().call(&Node::topic, topic);
   if (!found) {
-    const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+    const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
     if (!passed) { co_return to_response(passed.error()); }
     found = co_await thread->gateway().call(&Node::topic, topic);
   }
@@ -386,7 +392,6 @@ Answer topic_change_route(std::shared_ptr<Connection> connection, SharedRequest 
 }
 
 Answer topic_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  if (!request->body.empty()) { co_return to_response(bad_request("this route takes no body")); }
   wire::TopicChange asked{.topic = std::move(topic), .action = wire::TopicAction::remove, .settings = {}};
   co_return co_await change(connection, std::move(request), std::move(asked));
 }

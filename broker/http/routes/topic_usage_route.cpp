@@ -5,9 +5,9 @@
 #include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_quota.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/access/authorize.hpp"
-#include "broker/service/session/barrier.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
 
@@ -69,7 +69,7 @@ Answer usage_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto& thread = connection->thread_ptr();
   const auto asked = parse_usage(*request, name);
   if (!asked) { co_return to_response(asked.error()); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   auto page = co_await thread->gateway().call(&Node::usage, asked->query);
   const std::string& pattern = asked->query.pattern;

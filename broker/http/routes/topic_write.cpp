@@ -13,6 +13,30 @@
 #include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
+namespace {
+
+/// Without the pattern's window, ids last as each topic's own retention or compaction has it.
+boost::asio::awaitable<Decision> check_matching_topics(std::shared_ptr<NetThread> thread, wire::TopicChange asked) {
+  const Defaults defaults = thread->senders().defaults;
+  const Defaults::Row* const row = defaults.find(asked.topic);
+  if (row == nullptr || row->settings.dedup_ms == wire::Setting{} || asked.settings.dedup_ms != wire::Setting{}) {
+    co_return Decision{};
+  }
+  TopicQuery query{.prefix = std::string(row->pattern.prefix())};
+  do {
+    TopicPage page = co_await thread->gateway().call(&Node::topics, query);
+    for (const TopicInfo& topic : page.topics) {
+      if (topic.settings == wire::TopicSettings{} || !row->pattern.matches(topic.name)) { continue; }
+      if (const auto refused = check_omissions(asked, defaults, topic)) {
+        co_return std::unexpected(failure_of(*refused, Retry::safe));
+      }
+    }
+    query.after = std::move(page.next_after);
+  } while (!query.after.empty());
+  co_return Decision{};
+}
+
+}  // namespace
 
 boost::asio::awaitable<Decision> add_condition(std::shared_ptr<NetThread> thread, const Request& request,
                                                wire::TopicChange& asked, std::uint32_t timeout_ms) {
@@ -61,13 +85,16 @@ boost::asio::awaitable<Decision> guard_omissions(std::shared_ptr<NetThread> thre
   asked.omitted = {
       .slots = slots, .broker_age_ms = broker.age_ms, .broker_bytes = broker.bytes, .broker_count = broker.count};
   auto status = co_await thread->status();
-  if (status->level.in_force >= wire::Level::guarded_omissions && !options.is_dry_run) { co_return Decision{}; }
+  const bool is_left_to_apply = status->level.in_force >= wire::Level::guarded_omissions && !options.is_dry_run;
+  if (is_left_to_apply && !asked.is_of_pattern()) { co_return Decision{}; }
   const auto passed = co_await pass_barrier(thread, options.timeout_ms);
   if (!passed) { co_return passed; }
   const auto topic = co_await thread->gateway().call(&Node::topic, asked.topic);
   if (const auto refused = check_omissions(asked, thread->senders().defaults, topic)) {
     co_return std::unexpected(failure_of(*refused, Retry::safe));
   }
+  const Decision checked = co_await check_matching_topics(thread, asked);
+  if (!checked) { co_return checked; }
   status = co_await thread->status();
   if (status->level.in_force < wire::Level::guarded_omissions) { asked.omitted = {}; }
   co_return Decision{};

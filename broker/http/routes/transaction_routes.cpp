@@ -9,10 +9,10 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/message/query.hpp"
+#include "broker/http/routes/consistency.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/access/authorize.hpp"
-#include "broker/service/session/barrier.hpp"
 #include "values/base64.hpp"
 #include "values/partition_name.hpp"
 #include "values/quantity.hpp"
@@ -157,7 +157,7 @@ Answer transactions_route(std::shared_ptr<Connection> connection, SharedRequest 
   const auto& thread = connection->thread_ptr();
   const auto query = parse_transactions(*request);
   if (!query) { co_return to_response(query.error()); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const TransactionPage page = co_await visible_transactions(thread, request->caller, *query);
   co_return json_response(transactions_json(page));
@@ -169,7 +169,7 @@ Answer transaction_route(std::shared_ptr<Connection> connection, SharedRequest r
   if (!query) { co_return to_response(bad_request(query.error())); }
   const auto id = authorized_transactional_id(*request, *query);
   if (!id) { co_return to_response(id.error()); }
-  const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const auto info = co_await thread->gateway().call(&Kafka::transaction, *id);
   if (!info) { co_return to_response(not_found("there is no transactional id '" + *id + "'")); }

@@ -14,11 +14,11 @@ namespace weir::broker::http {
 namespace {
 
 /// On /v1/ws, these ask for a subscription. Others, such as a cache buster, are ignored there.
-constexpr std::array<std::string_view, 15> kReadParameters = {
-    "topic", "partition",    "from",        "until",       "key",           "header",      "data",  "limit",
-    "order", "min_position", "consistency", "lastEventId", "Last-Event-ID", "lastEventID", "credit"};
+constexpr std::array<std::string_view, 16> kReadParameters = {
+    "topic", "partition",    "from",        "until",       "key",           "header",      "data",   "limit",
+    "order", "min_position", "consistency", "lastEventId", "Last-Event-ID", "lastEventID", "credit", "source"};
 /// These only modify one.
-constexpr std::array<std::string_view, 3> kModifiers = {"prefer", "wait", "timeout"};
+constexpr std::array<std::string_view, 4> kModifiers = {"removals", "prefer", "wait", "timeout"};
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();

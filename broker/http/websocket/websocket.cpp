@@ -57,6 +57,8 @@ WebSocket::WebSocket(Connection& connection, std::shared_ptr<Encoders> encoders,
       may_read_(thread_->executor()) {
   http_->metrics().websockets_open.fetch_add(1, std::memory_order_relaxed);
   thread_->add(this);
+  // Each operation is authorized by itself.
+  visitor().require([](const Caller& /*caller*/) { return Decision{}; });
   session_->on_resume([this] { may_read_.notify(); });
   wire_->on_change([this] { wire_changed(); });
 }

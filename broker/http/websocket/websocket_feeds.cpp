@@ -125,7 +125,15 @@ void WebSocket::send(const Feed& feed, const Step& step) {
     turn_out();
     return;
   }
+  if (visitor().take_lost_rights()) {
+    const auto kept = feed.shared_from_this();
+    check_rights();
+    if (kept->is_removed()) { return; }
+  }
   const HttpSubscription& subscription = *feed.subscription();
+  for (const RetractionNotice& notice : step.notices) {
+    answer(control_frame(notice_name(notice), feed.sid(), notice_members(notice, subscription.epoch())));
+  }
   if (step.removal) {
     const std::string_view topic = *subscription.delivery().plan().single_topic();
     answer(control_frame("removed", feed.sid(), removed_members(topic, *step.removal)));

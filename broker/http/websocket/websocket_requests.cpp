@@ -186,8 +186,7 @@ asio::awaitable<void> WebSocket::sign_in(WsAuth operation) {
     if (session_->fair().seat() == Seat::health_checks) { co_return refuse_connection(operation.rid); }
     sign_in_.until = Clock::time_point::min();
     answer(ack_frame(operation.rid));
-    check_feeds();
-    if (holds_) { holds_->check_rights(); }
+    check_rights();
     follow_url();
   } else {
     audit_if_denied(*session_, "WebSocket auth", owner.error());
@@ -206,9 +205,15 @@ void WebSocket::check_visitor(Clock::time_point now) {
   // Anybody can name a key that takes long to fetch, so a signed token ends on time even while the next is checked.
   if (sign_in_.is_checked && !(visitor().caller() && visitor().caller()->is_signed)) { return; }
   if (visitor().has_to_leave(now)) { return turn_out(); }
+  if (visitor().take_lost_rights()) { check_rights(); }
   if (visitor().is_admitted() || now < sign_in_.until) { return; }
   if (!visitor().was_admitted()) { session_->report(Limit::sign_in, "no token came in time"); }
   turn_out();
+}
+
+void WebSocket::check_rights() {
+  check_feeds();
+  if (holds_) { holds_->check_rights(); }
 }
 
 void WebSocket::refuse_connection(std::optional<std::uint64_t> rid) {

@@ -157,6 +157,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   void follow_url();
   /// Ends the connection if its caller's token has ended, or if none was sent in time.
   void check_visitor(Clock::time_point now);
+  /// Ends the subscriptions and holds that the caller may no longer have.
+  void check_rights();
   void turn_out();
   /// The connection is beyond the limits, and no token has changed that.
   void refuse_connection(std::optional<std::uint64_t> rid);

@@ -75,9 +75,10 @@ std::size_t copied_bytes(std::span<const ReadEvent> events) {
 }
 
 /// Only then may the entry be sent as it is. Any other event of it may be removed, or be the duplicate of one that is.
+/// Clients know no frames.
 bool is_whole_entry(std::span<const ReadEvent> events) {
   const wire::PublishView& entry = *events.front().entry;
-  return entry.time_ms() == events.front().time_ms && events.size() == entry.event_count() &&
+  return !entry.has_frames() && entry.time_ms() == events.front().time_ms && events.size() == entry.event_count() &&
          entry.bytes().size() <= 2 * copied_bytes(events) + kAroundEntry;
 }
 

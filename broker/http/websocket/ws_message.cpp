@@ -9,15 +9,13 @@
 #include <vector>
 
 #include "broker/core/names/topic.hpp"
-#include "broker/http/api/answers.hpp"
 #include "broker/http/api/event_input.hpp"
-#include "broker/http/api/group_answers.hpp"
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/record_fields.hpp"
 #include "broker/http/text/json_text.hpp"
-#include "broker/runtime/time_text.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/write/json_check.hpp"
+#include "values/base64.hpp"
 #include "values/json_slices.hpp"
 
 namespace weir::broker::http {
@@ -26,8 +24,6 @@ namespace {
 
 /// The levels above a payload in a batch: the frame, `publish` and the event.
 constexpr std::size_t kLevelsAboveData = 3;
-/// Enough for the acknowledgement of a publish, so that its text is allocated once.
-constexpr std::size_t kAckBytes = 160;
 
 /// The members of a frame, and the numbers that its answer repeats.
 struct Frame {
@@ -107,16 +103,33 @@ std::expected<void, std::string> take_range(ReadQuery& plan, const Frame& frame,
   return check_range(plan.from, plan.until, *plan.selector);
 }
 
+std::expected<FilterTerms, values::InputError> filter_terms_in(const Frame& frame) {
+  auto keys = texts_of(frame, "key", kKeyBytesMax);
+  const auto encoded_keys = texts_of(frame, "key_base64", 2 * kKeyBytesMax);
+  if (!keys || !encoded_keys) { return std::unexpected(keys ? encoded_keys.error() : keys.error()); }
+  for (const std::string& encoded : *encoded_keys) {
+    auto key = values::decode_base64(encoded);
+    if (!key) { return std::unexpected("'key_base64' must be base64"); }
+    keys->push_back(*std::move(key));
+  }
+  auto headers = texts_of(frame, "header", kKeptHeaderBytesMax + 1);  // with the colon
+  auto sources = texts_of(frame, "source", kSourceBytesMax);
+  if (!headers || !sources) { return std::unexpected(headers ? sources.error() : headers.error()); }
+  return FilterTerms{.keys = *std::move(keys), .headers = *std::move(headers), .sources = *std::move(sources)};
+}
+
 std::expected<void, values::InputError> take_choices(WsSubscribe& subscribe, const Frame& frame) {
   ReadQuery& plan = subscribe.plan;
-  const auto keys = texts_of(frame, "key", kKeyBytesMax);
-  const auto headers = texts_of(frame, "header", kKeptHeaderBytesMax + 1);  // with the colon
-  if (!keys || !headers) { return std::unexpected(keys ? headers.error() : keys.error()); }
-  if (auto taken = take_filter(plan, *keys, *headers); !taken) { return taken; }
+  const auto terms = filter_terms_in(frame);
+  if (!terms) { return std::unexpected(terms.error()); }
+  if (auto taken = take_filter(plan, *terms); !taken) { return taken; }
   const auto data = text_of(frame, "data");
   if (!data) { return std::unexpected(data.error()); }
   if (*data && **data != "base64") { return std::unexpected("'data' can only be base64"); }
   if (*data) { plan.data = DataForm::base64; }
+  const std::string_view removals = frame.raw("removals").value_or("false");
+  if (json_kind(removals) != JsonKind::boolean) { return std::unexpected("'removals' must be true or false"); }
+  if (removals == "true") { plan.removals = Removals::followed; }
   if (const auto raw = frame.raw("credit")) {
     subscribe.credit = json_unsigned(*raw);
     if (!subscribe.credit) { return std::unexpected("'credit' must be a whole number"); }
@@ -131,7 +144,8 @@ std::expected<void, values::InputError> take_choices(WsSubscribe& subscribe, con
 
 WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::uint64_t now_ms) {
   if (!frame.sid) { return frame.refuse(bad_request("sub needs a 'sid' of your choice: a whole number")); }
-  auto known = only_members(frame, " op sid rid topic partition from until key header data credit limit ");
+  auto known = only_members(
+      frame, " op sid rid topic partition from until key key_base64 header source data credit limit removals ");
   if (!known) { return frame.refuse(bad_request(std::move(known.error()))); }
   const auto topics = texts_of(frame, "topic");
   if (!topics || topics->empty()) { return frame.refuse(bad_request(topics ? "'topic' is missing" : topics.error())); }
@@ -321,14 +335,6 @@ std::expected<Frame, WsRefused> take_apart(std::string_view text, std::size_t de
   return frame;
 }
 
-void append_number(JsonObject& object, std::string_view name, std::optional<std::uint64_t> value) {
-  if (value) { object.number(name, *value); }
-}
-
-std::string other_answer(std::optional<std::uint64_t> rid) {
-  return error_frame(rid, std::nullopt, Failure{.detail = "the node returned an unexpected answer"});
-}
-
 }  // namespace
 
 WsOperation publish_of(EventInput&& event, std::optional<std::uint64_t> rid, std::optional<Offset> expected) {
@@ -380,120 +386,6 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   return frame->refuse(bad_request(
       {values::Reason::unknown_op,
        "unknown op; this version knows sub, credit, pub, batch, claim, commit, renew, nack, unsub, ping and auth"}));
-}
-
-std::string subscribed_frame(std::uint64_t sid, std::string_view cursor, std::string_view node) {
-  std::string text;
-  JsonObject(text).text("op", "subscribed").number("sid", sid).text_or_null("cursor", cursor).text("node", node).end();
-  return text;
-}
-
-void append_event_frame(std::string& out, std::uint64_t sid, const ReadEvent& event, const EventShape& shape) {
-  JsonObject object(out);
-  object.raw("op", R"("event")").number("sid", sid);
-  append_event_members(object, out, event, shape);
-  object.end();
-}
-
-void append_event_frame(std::string& out, std::uint64_t sid, std::string_view event) {
-  JsonObject(out).raw("op", R"("event")").number("sid", sid);
-  out += ',';
-  out += event.substr(1);  // its members and the closing brace
-}
-
-std::string control_frame(std::string_view op, std::optional<std::uint64_t> sid, std::string_view members) {
-  std::string text;
-  JsonObject object(text);
-  object.text("op", op);
-  append_number(object, "sid", sid);
-  if (!members.empty()) {
-    text += ',';
-    text += members;
-  }
-  object.end();
-  return text;
-}
-
-std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, std::string_view epoch) {
-  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return error_frame(operation.rid, std::nullopt, failure_of(*refused, operation.retry));
-  }
-  const auto* published = std::get_if<wire::Published>(&outcome);
-  if (published == nullptr || published->results.size() != 1) { return other_answer(operation.rid); }
-  const wire::EventResult& result = published->results.front();
-  std::string text;
-  text.reserve(kAckBytes);
-  JsonObject object(text);
-  object.raw("op", R"("ack")");
-  append_number(object, "rid", operation.rid);
-  if (result.is_scheduled()) {
-    append_scheduled(object, result);
-  } else {
-    append_partition(object, result.partition);
-    object.number("offset", result.offset.value).number("position", result.position.value);
-    object.text("cursor", format_cursor(epoch, result.position));
-  }
-  object.raw("duplicate", result.is_duplicate() ? "true" : "false").end();
-  return text;
-}
-
-std::string ack_frame(const WsCommit& operation, const wire::Outcome& outcome, std::string_view epoch) {
-  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return error_frame(operation.rid, std::nullopt, failure_of(*refused, Retry::safe));
-  }
-  const auto* changed = std::get_if<wire::GroupChanged>(&outcome);
-  if (changed == nullptr) { return other_answer(operation.rid); }
-  std::string text;
-  JsonObject object(text);
-  object.raw("op", R"("ack")");
-  append_number(object, "rid", operation.rid);
-  if (changed->what == wire::GroupWhat::committed) {
-    object.text("committed", format_cursor(epoch, operation.change.to));
-  }
-  if (changed->what == wire::GroupWhat::renewed) { object.text("expires", format_time(changed->expires_ms)); }
-  object.text("cursor", format_cursor(epoch, changed->committed)).end();
-  return text;
-}
-
-std::string ack_frame(const WsBatch& operation, const wire::Outcome& outcome, std::string_view epoch) {
-  if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return error_frame(operation.rid, std::nullopt, batch_failure(operation.batch, *refused));
-  }
-  std::string members;
-  if (operation.batch.lone_commit) {
-    members = lone_commit_members(operation.batch);
-  } else if (const auto* published = std::get_if<wire::Published>(&outcome);
-             published != nullptr && published->results.size() == operation.batch.ids.size()) {
-    members = batch_members(operation.batch, *published, epoch);
-  } else {
-    return other_answer(operation.rid);
-  }
-  std::string text;
-  JsonObject object(text);
-  object.raw("op", R"("ack")");
-  append_number(object, "rid", operation.rid);
-  text += ',' + members;
-  object.end();
-  return text;
-}
-
-std::string ack_frame(std::optional<std::uint64_t> rid) {
-  std::string text;
-  JsonObject object(text);
-  object.raw("op", R"("ack")");
-  append_number(object, "rid", rid);
-  object.end();
-  return text;
-}
-
-std::string error_frame(std::optional<std::uint64_t> rid, std::optional<std::uint64_t> sid, const Failure& failure) {
-  std::string text;
-  JsonObject object(text);
-  object.text("op", "error");
-  append_number(object, "rid", rid);
-  append_number(object, "sid", sid);
-  object.raw("problem", to_json(failure)).end();
-  return text;
 }
 
 }  // namespace weir::broker::http
