@@ -25,12 +25,15 @@ class ClientCase(unittest.TestCase):
     cluster: KafkaCluster
 
     def check_application(self, client: Client, name: str) -> None:
-        """Creates a topic, writes, and reads in a group; a second consumer resumes where the first has committed."""
+        """Creates a topic, writes, and reads in a group; a second consumer resumes where the first has committed.
+        Both meet a hole at the end of a partition."""
         topic, group = f"shop.{name}", f"shop-{name}"
         first, second = ([(f"key {n % 7}", f"{word} {n} é") for n in range(30)] for word in ("first", "second"))
         client.create(topic, 3)
         for pairs in first, second:
-            client.write(topic, pairs)
+            client.write(topic, [*pairs, ("regretted", "removed")])
+            removed = self.cluster.wait_for_leader().client.request("DELETE", f"/v1/events/shop/{name}?key=regretted")
+            self.assertEqual(removed.json().get("removed"), 1, removed)
             self.assertEqual(by_key(client.read(topic, group, len(pairs))), by_key(pairs))
         events = self.cluster.wait_for_leader().client.pull(f"shop/{name}").lines()
         self.assertEqual(by_key([(event["key"], event["data"]) for event in events]), by_key(first + second))

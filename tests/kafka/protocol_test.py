@@ -131,6 +131,15 @@ class Versions(OneNode):
                         self.assertEqual(client.ask("SaslAuthenticate", version, message=message)["error"], 0)
                     self.assertEqual(client.ask("DescribeCluster")["error"], 0)
 
+    def test_describe_cluster_knows_only_brokers(self):
+        described = self.client.ask("DescribeCluster", 1)
+        self.assertEqual((described["error"], described["endpoints"]), (0, 1))
+        self.assertEqual(self.client.ask("DescribeCluster", 1, endpoints=2)["error"], 114)  # MISMATCHED_ENDPOINT_TYPE
+
+    def test_the_advice_for_the_new_group_protocol_is_logged(self):
+        self.client.ask("ConsumerGroupHeartbeat", group="modern")
+        wait_until(lambda: any("group.protocol=classic" in one.log_text() for one in self.cluster), 20, "the advice")
+
     def test_refusals_have_the_form_of_their_version_too(self):
         for name, versions in self.client.offered().items():
             for version in versions if name not in self.OF_SASL else ():

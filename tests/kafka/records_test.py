@@ -6,6 +6,7 @@ import struct
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from datetime import datetime
 
 import kafka_cluster  # noqa: F401  (it makes the other modules importable)
@@ -15,7 +16,7 @@ import kafka
 import wire
 from broker_client import payload
 from cluster import wait_until
-from kafka_clients import KafkaJs, KafkaPython, Librdkafka
+from kafka_clients import KafkaJs, KafkaPython, Librdkafka, take
 from packing import PACK_SOON, read_stream, wait_until_packed
 from recorder import FETCH, recorded_cluster
 
@@ -246,7 +247,7 @@ class OldRecords(RecordCase):
         with wire.Client(self.cluster.kafka_port(self.node)) as raw:
             for start in offsets[-1], offsets[-1] + 1, len(written) - 1:
                 # kafka-go reads everything again after a batch without records.
-                batch = raw.partition("Fetch", "table", offset=start)["records"]
+                batch = raw.partition("Fetch", "table", version=10, offset=start)["records"]
                 first, size, last, count = struct.unpack_from(">qi11xi30xi", batch)
                 self.assertEqual((12 + size, first + last, count), (len(batch), len(written) - 1, 1))
                 self.assertEqual(first, start if start in offsets else start - 1)
@@ -264,6 +265,24 @@ class OldRecords(RecordCase):
 
         (report,) = self.librdkafka.send("table", [{"value": b"no key"}])
         self.assertEqual(report.error().code(), confluent_kafka.KafkaError.INVALID_RECORD)
+
+    def test_a_group_commits_behind_a_removed_last_record_and_has_no_lag_before_it(self):
+        self.librdkafka.create("regrets", 1)
+        self.librdkafka.write("regrets", [("a", "1"), ("b", "2"), ("c", "3")])
+        self.assertEqual(self.node.client.request("DELETE", "/v1/events/regrets?offset=2").json()["removed"], 1)
+        with closing(self.librdkafka.consumer("regrets", auto_commit_interval_ms=20)) as consumer:
+            consumer.subscribe(["regrets"])
+            self.assertEqual([message.offset() for message in take(consumer, 2)], [0, 1])
+
+            def has_passed() -> bool:
+                self.assertIsNone(consumer.poll(0.05))
+                return consumer.committed([confluent_kafka.TopicPartition("regrets", 0)])[0].offset == 3
+
+            wait_until(has_passed, 30, "it has committed the end")
+        with closing(self.librdkafka.consumer("before")) as consumer:
+            consumer.commit(offsets=[confluent_kafka.TopicPartition("regrets", 0, 2)], asynchronous=False)
+        group = self.node.client.get("/v1/groups/before").json()
+        self.assertEqual((group["lag"], group["waiting_since"]), (0, None))
 
     def test_kafkajs_waits_at_a_hole_at_the_end(self):
         """It gets no record there, and would ask again at once."""

@@ -191,10 +191,10 @@ GUIDE = {
         "error:i16 throttle:i32 topics:[name:str partitions:[index:i32 error:i16]]",
     ),
     "DescribeCluster": (
-        (60, 0, 0),
-        "operations:bool",
-        """throttle:i32 error:i16 text:str? cluster:str controller:i32 brokers:[id:i32 host:str port:i32 rack:str?]
-           operations:i32""",
+        (60, 0, 1),
+        "operations:bool endpoints:i8=1@1-",
+        """throttle:i32 error:i16 text:str? endpoints:i8@1- cluster:str controller:i32
+           brokers:[id:i32 host:str port:i32 rack:str?] operations:i32""",
     ),
     "DescribeTransactions": (
         (65, 0, 0),

@@ -174,6 +174,8 @@ Served serve(Call call, ConsumerGroupHeartbeatRequest /*request*/) {
   ConsumerGroupHeartbeatResponse response;
   response.error = Error::unsupported_version;
   response.text = "weir has only the classic protocol of consumer groups; set group.protocol=classic";
+  // Clients end without showing the text.
+  call.connection->log_refusal("refused a Kafka consumer", ConsumerGroupHeartbeatRequest::kApi.name, *response.text);
   co_return call.respond(response);
 }
 

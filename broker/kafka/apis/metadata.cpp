@@ -248,6 +248,11 @@ Served serve(Call call, DescribeClusterRequest request) {
   const auto status = co_await call.thread().status();
   const Cluster cluster = cluster_of(*status);
   DescribeClusterResponse response;
+  if (request.endpoint_type != DescribeClusterRequest::kBrokers) {
+    response.error = Error::mismatched_endpoint_type;
+    response.text = "weir has no controllers of their own; use bootstrap.servers";
+    co_return call.respond(response);
+  }
   if (request.wants_operations) { response.operations = cluster_operations(); }
   response.cluster_id = cluster.id;
   response.controller = cluster.leader.id;

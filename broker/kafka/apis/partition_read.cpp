@@ -22,6 +22,9 @@ constexpr std::size_t kEventsPerRead = 4096;
 constexpr std::size_t kBytesPerRead = std::size_t{1} << 20U;
 /// A reader that is further behind than this takes turns with others.
 constexpr std::uint64_t kCaughtUpEvents = 1024;
+/// A hole at the end closes with a marker, as librdkafka commits only behind that or a record. Some clients that fetch
+/// with older versions, kafka-go and kafka-python 2.0, would show the marker as a record.
+constexpr int kFetchWithMarkers = 11;
 
 /// How many events are likely to fill `bytes`. Those beyond are read twice; but with one too few, another read follows.
 [[nodiscard]] std::size_t events_for(std::size_t bytes, std::size_t record_bytes) {
@@ -149,7 +152,8 @@ Error PartitionRead::take(const ReadBatch& batch, Offset end, Limits limits) {
   cursor_.state = batch.next;
   if (!batch.up_to_date || cursor_.next >= end) { return Error::none; }
   if (!batch.has_holes) { return Error::not_leader_or_follower; }
-  writer_.add_hole(std::exchange(cursor_.next, end), end.prev());
+  const Offset hole = std::exchange(cursor_.next, end);
+  call_.version() >= kFetchWithMarkers ? writer_.add_marker(end.prev()) : writer_.add_hole(hole, end.prev());
   return Error::none;
 }
 

@@ -181,9 +181,15 @@ struct FindCoordinatorResponse {
 };
 
 struct DescribeClusterRequest {
-  static constexpr Api kApi{.key = 60, .name = "DescribeCluster", .oldest = 0, .newest = 0, .flexible = 0};
+  static constexpr Api kApi{.key = 60, .name = "DescribeCluster", .oldest = 0, .newest = 1, .flexible = 0};
+  /// The other type of endpoint, 2, is that of KRaft's controllers.
+  static constexpr std::int8_t kBrokers = 1;
   bool wants_operations = false;
-  void fields(Fields& f) { f(wants_operations); }
+  std::int8_t endpoint_type = kBrokers;
+  void fields(Fields& f) {
+    f(wants_operations);
+    f.since(1, endpoint_type);
+  }
 };
 
 struct DescribeClusterResponse {
@@ -195,11 +201,16 @@ struct DescribeClusterResponse {
   std::int32_t throttle_ms = 0;
   Error error = Error::none;
   NullableText text;
+  std::int8_t endpoint_type = DescribeClusterRequest::kBrokers;
   std::string cluster_id;
   std::int32_t controller = -1;
   std::vector<Node> nodes;
   std::int32_t operations = kOperationsOmitted;
-  void fields(Fields& f) { f(throttle_ms, error, text, cluster_id, controller, nodes, operations); }
+  void fields(Fields& f) {
+    f(throttle_ms, error, text);
+    f.since(1, endpoint_type);
+    f(cluster_id, controller, nodes, operations);
+  }
 };
 
 }  // namespace weir::broker::kafka

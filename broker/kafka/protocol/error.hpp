@@ -68,6 +68,7 @@ enum class Error : std::int16_t {
   producer_fenced = 90,
   unknown_topic_id = 100,
   transactional_id_not_found = 105,
+  mismatched_endpoint_type = 114,
 };
 
 /// The code for this version of an API: an older one, if its clients would not retry or abort at `error`. As in Kafka,

@@ -28,6 +28,9 @@ inline constexpr std::size_t kBatchCountAt = 57;
 inline constexpr std::size_t kBatchHeadBytes = 61;
 /// Among the attributes: all records have the batch's latest time, at which the broker appended them.
 inline constexpr std::int16_t kAppendTimeBit = 0x08;
+inline constexpr unsigned kTransactionalBit = 0x10;
+/// The batch is a marker, with which Kafka's brokers end a transaction.
+inline constexpr unsigned kControlBit = 0x20;
 
 /// The headers of a record that are fields of its event.
 inline constexpr std::string_view kIdHeader = "weir-id";

@@ -14,9 +14,6 @@ namespace weir::broker::kafka {
 namespace {
 
 constexpr unsigned kCodecBits = 0x07;
-constexpr unsigned kTransactionalBit = 0x10;
-/// The marker with which Kafka's brokers end a transaction.
-constexpr unsigned kControlBit = 0x20;
 /// By their numbers, from 1 on.
 constexpr std::array kCodecs{values::Compression::gzip, values::Compression::java_snappy, values::Compression::lz4,
                              values::Compression::zstd};

@@ -87,6 +87,18 @@ void BatchWriter::add_hole(Offset first, Offset last) {
   finish();
 }
 
+void BatchWriter::add_marker(Offset offset) {
+  constexpr std::string_view kCommitKey("\0\0\0\1", 4);        // version 0, and the type
+  constexpr std::string_view kMarkerValue("\0\0\0\0\0\0", 6);  // version 0, and the coordinator's epoch
+  finish();
+  Record marker{};
+  marker.key = kCommitKey;
+  marker.value = kMarkerValue;
+  static_cast<void>(add(offset, marker, SIZE_MAX));
+  open_.value().is_marker = true;
+  finish();
+}
+
 [[gnu::noinline]] void BatchWriter::begin(Offset first, std::int64_t time_ms) {
   open_ = Open{.at = out_.size(), .first = first, .last = first, .base_time_ms = time_ms, .latest_time_ms = time_ms};
   append_number(out_, first.value);
@@ -104,6 +116,12 @@ void BatchWriter::add_hole(Offset first, Offset last) {
   const Open batch = *std::exchange(open_, std::nullopt);
   store_number(out_, batch.at + kBatchSizeAt, static_cast<std::int32_t>(out_.size() - batch.at - kBatchRestAt));
   if (batch.has_append_time) { store_number(out_, batch.at + kBatchAttributesAt, kAppendTimeBit); }
+  if (batch.is_marker) {
+    store_number(out_, batch.at + kBatchAttributesAt, static_cast<std::int16_t>(kControlBit | kTransactionalBit));
+    // Producer 0, which no client gets, with epoch 0.
+    store_number(out_, batch.at + kBatchProducerAt, std::int64_t{0});
+    store_number(out_, batch.at + kBatchProducerAt + sizeof(std::int64_t), std::int16_t{0});
+  }
   store_number(out_, batch.at + kBatchLastDeltaAt, static_cast<std::int32_t>(batch.last - batch.first));
   store_number(out_, batch.at + kBatchLatestTimeAt, batch.latest_time_ms);
   store_number(out_, batch.at + kBatchCountAt, batch.count);

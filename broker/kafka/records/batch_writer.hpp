@@ -21,6 +21,8 @@ class BatchWriter {
   /// Lets a client pass the compacted offsets from `first` to `last`. If `out` is empty, it must have asked for
   /// `first`. Behind a finished batch nothing is added, and the client's next fetch meets the hole again.
   void add_hole(Offset first, Offset last);
+  /// Adds the marker of a committed transaction. Clients show no record for it, and commit the offset behind it.
+  void add_marker(Offset offset);
   /// Call this before `out` is used.
   void finish();
 
@@ -33,6 +35,7 @@ class BatchWriter {
     std::int64_t latest_time_ms = 0;
     std::int32_t count = 0;
     bool has_append_time = false;
+    bool is_marker = false;
 
     [[nodiscard]] bool takes(Offset offset, const Record& record) const;
   };

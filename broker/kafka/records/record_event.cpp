@@ -42,7 +42,7 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 [[nodiscard]] bool is_json(std::string_view body, std::size_t depth_max) {
   const std::size_t first = body.find_first_not_of(" \t\r\n");
   return first != std::string_view::npos && std::string_view("{[\"-0123456789tfn").contains(body[first]) &&
-         !find_json_fault(body, depth_max);
+         !find_json_fault(body, depth_max, JsonRole::payload);
 }
 
 /// MESSAGE_TOO_LARGE is for values only. Java's producer answers it by splitting the batch by size, so it would send a
@@ -151,7 +151,7 @@ std::string_view RecordEvent::content_type(std::string_view declared) const {
 [[gnu::flatten]] Record& EventRecord::of(const wire::PublishView& entry, std::uint32_t ordinal, std::uint64_t time_ms) {
   const wire::PublishColumns& columns = entry.columns();
   const std::string_view type = columns.content_type.at(ordinal);
-  const std::string_view body = columns.body.at(ordinal);
+  const std::string_view body = entry.body(ordinal);
   const bool is_tombstone = wire::is_tombstone(type, body);
   record_.time_ms = static_cast<std::int64_t>(time_ms);
   record_.key.reset();
