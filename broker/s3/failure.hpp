@@ -38,6 +38,7 @@ struct ResponseHead {
   std::string date = {};
   std::string bucket_region = {};
   std::string location = {};
+  std::string version_id = {};
 };
 
 /// What a request was signed with.

@@ -14,7 +14,8 @@ ResponseHead head_of(const outgoing::Head& head) {
           .content_range = outgoing::header_in(head.headers, "content-range"),
           .date = outgoing::header_in(head.headers, "date"),
           .bucket_region = outgoing::header_in(head.headers, "x-amz-bucket-region"),
-          .location = outgoing::header_in(head.headers, "location")};
+          .location = outgoing::header_in(head.headers, "location"),
+          .version_id = outgoing::header_in(head.headers, "x-amz-version-id")};
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "broker/s3/s3_client.hpp"
 
+#include <atomic>
 #include <utility>
 
 #include "broker/s3/bucket_address.hpp"
@@ -60,9 +61,16 @@ class Client final : public storage::ObjectStore {
     return why.empty() ? why : "the access key of the bucket cannot be renewed: " + why;
   }
 
+  bool keeps_versions() const override { return keeps_versions_; }
+
   Stored<void> put(const std::string& key, std::string_view bytes) override {
+    const auto read = [this](const Response& response) {
+      // Without versioning, or while it is suspended, an object has no version or this one.
+      if (!response.head.version_id.empty() && response.head.version_id != "null") { keeps_versions_ = true; }
+      return read_no_result(response);
+    };
     const auto done =
-        transport_.call({.method = "PUT", .path = path_of(key), .headers = encryption_, .body = bytes}, read_no_result);
+        transport_.call({.method = "PUT", .path = path_of(key), .headers = encryption_, .body = bytes}, read);
     if (!done) { return failed("PUT", key, done.error()); }
     return {};
   }
@@ -184,6 +192,7 @@ class Client final : public storage::ObjectStore {
   BucketAddress address_;
   Fields encryption_;
   Transport transport_;
+  std::atomic<bool> keeps_versions_ = false;
 };
 
 }  // namespace
