@@ -124,9 +124,9 @@ Result<void> check_batch(const Batch& batch) {
   if (!std::ranges::all_of(batch.publish, [](const auto& one) { return is_text(one.first); })) {
     return invalid("the topic is not UTF-8");
   }
-  std::map<std::string_view, std::uint64_t> expected;
-  for (const auto& [topic, next] : batch.expect) {
-    if (expected.try_emplace(topic, next).first->second != next) {
+  std::map<std::string_view, std::pair<std::uint64_t, std::uint32_t>> expected;
+  for (const auto& [topic, next, partition] : batch.expect) {
+    if (expected.try_emplace(topic, next, partition).first->second != std::pair(next, partition)) {
       return invalid("the batch expects two different offsets of " + topic);
     }
   }

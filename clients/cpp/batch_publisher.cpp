@@ -188,24 +188,32 @@ void BatchPublisher::step(Deadline deadline) {
 
 /// Sends the first batches, unless a request is in flight or the connection is not ready by `until`.
 void BatchPublisher::send_request(Deadline until) {
-  if (in_flight_ || queue_.empty()) { return; }
-  const Deadline deadline = deadline_of(queue_.front());
-  const auto state = socket_.connect(until, deadline);
-  // The other members would refuse all batches too.
-  while (!state && !queue_.empty()) { give_up_first(state.error()); }
-  if (!state || *state == ClusterSocket::State::waiting) { return; }
-  if (*state == ClusterSocket::State::opened) {
-    socket_.learn_members(deadline);
-    knows_rate_ = socket_.token().empty();
-  }
+  if (in_flight_ || queue_.empty() || !connect(until)) { return; }
   if (!may_send(queue_.front())) {
     return lost("last and ttl need feature level 6, which the cluster has not reported; upgrade all its members");
   }
-  if (queue_.size() > 1 && !std::exchange(knows_rate_, true)) {
-    request_size_.follow_session(socket_.ask("/v1/session", deadline));
-  }
-  // From here on, the request may have reached the broker.
-  in_flight_ = merge_batches();
+  learn_rate();
+  transmit(merge_batches());
+}
+
+/// Returns true if the connection is ready. After a final refusal, all batches fail, as every member would refuse them.
+bool BatchPublisher::connect(Deadline until) {
+  const auto state = socket_.connect(until, deadline_of(queue_.front()));
+  while (!state && !queue_.empty()) { give_up_first(state.error()); }
+  if (state == ClusterSocket::State::opened) { knows_rate_ = socket_.token().empty(); }
+  return state && *state != ClusterSocket::State::waiting;
+}
+
+/// Asks once for each connection, when there are batches to merge.
+void BatchPublisher::learn_rate() {
+  if (queue_.size() < 2 || std::exchange(knows_rate_, true)) { return; }
+  request_size_.follow_session(socket_.ask("/v1/session", deadline_of(queue_.front())));
+}
+
+/// From here on, the request may have reached the broker.
+void BatchPublisher::transmit(std::unique_ptr<InFlight> flight) {
+  in_flight_ = std::move(flight);
+  const Deadline deadline = deadline_of(queue_.front());
   // No longer try follows one that cannot be retried, and a proxy's buffers may hide its progress.
   if (in_flight_->request.bytes().size() > kSmallRequestBytesMax && !in_flight_->request.every_event_has_id()) {
     in_flight_->response_due = std::max(in_flight_->response_due, deadline);

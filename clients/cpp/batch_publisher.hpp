@@ -76,6 +76,9 @@ class BatchPublisher {
   void leave_parents_batches();
   void step(Deadline deadline);
   void send_request(Deadline until);
+  [[nodiscard]] bool connect(Deadline until);
+  void learn_rate();
+  void transmit(std::unique_ptr<InFlight> flight);
   [[nodiscard]] std::unique_ptr<InFlight> merge_batches();
   [[nodiscard]] bool may_send(const Batch& batch);
   void await_response(Deadline deadline);

@@ -1,7 +1,9 @@
 #include "clients/cpp/client.hpp"
 
 #include <algorithm>
+#include <array>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "clients/cpp/arguments.hpp"
@@ -17,6 +19,17 @@ namespace weir::client {
 namespace {
 
 using std::chrono::milliseconds;
+
+/// It reads replicated state, and names no consistency of its own.
+bool may_accept_stale(const HttpRequest& request) {
+  constexpr auto kRoutes =
+      std::to_array<std::string_view>({"events", "keys", "ids", "topics", "defaults", "usage", "delayed", "groups",
+                                       "transaction", "tokens", "revocations"});
+  const auto is_read = [&request](std::string_view route) {
+    return request.target.starts_with("/v1/" + std::string(route));
+  };
+  return request.method == "GET" && !request.target.contains("consistency=") && std::ranges::any_of(kRoutes, is_read);
+}
 
 /// Each redirection means that a member believes another one leads: many in a row show that an election is under way.
 constexpr std::size_t kRedirectionsMax = 16;
@@ -35,6 +48,13 @@ HttpRequest given_up_after(HttpRequest request, milliseconds left) {
   const milliseconds patience = std::max(left - kWayBack, left / 2);
   request.target += request.target.contains('?') ? '&' : '?';
   request.target += "timeout=" + std::to_string(std::max<std::int64_t>(patience.count(), 1)) + "ms";
+  return request;
+}
+
+/// A broker that gets the call again repeats its first response, and does not report what that has left.
+HttpRequest with_call_id(HttpRequest request, std::string& id) {
+  if (id.empty()) { id = random_id(); }
+  request.headers.emplace_back("Weir-Call-Id", id);
   return request;
 }
 
@@ -58,17 +78,26 @@ bool needs_json(const OutgoingEvent& event) {
   return !event.created.empty() || event.key_bytes || !event.raw_headers.empty();
 }
 
-Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event, std::string_view expect) {
+struct NextOffset {
+  std::uint64_t offset = 0;
+  std::uint32_t partition = 0;
+};
+
+Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event,
+                                         std::optional<NextOffset> expect) {
   if (auto valid = check_utf8(topic, "the topic"); !valid) { return std::unexpected(std::move(valid.error())); }
   const auto line = encode_line(event);
   if (!line) { return std::unexpected(line.error()); }
   std::string body = R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + ']';
-  if (!expect.empty()) { body += R"(,"expect":{)" + json_quoted(topic) + R"(:{"next":)" + std::string(expect) + "}}"; }
+  if (expect) {
+    body += R"(,"expect":{)" + json_quoted(topic) + R"(:{"next":)" + std::to_string(expect->offset);
+    body += (expect->partition == 0 ? "" : R"(,"partition":)" + std::to_string(expect->partition)) + "}}";
+  }
   return json_request("POST", "/v1/batch", body + '}');
 }
 
-/// `expect`: the topic's next offset; empty: any.
-Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event, std::string_view expect = {}) {
+Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent& event,
+                                    std::optional<NextOffset> expect = {}) {
   if (needs_json(event)) { return json_publish_request(topic, event, expect); }
   if (auto valid = check_event(event, Encoding::http); !valid) { return std::unexpected(std::move(valid.error())); }
   HttpRequest request{.method = "POST", .target = events_target(topic), .headers = {}, .body = event.data};
@@ -77,7 +106,10 @@ Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent&
   add_parameter(request.target, "id", event.id);
   add_parameter(request.target, "source", event.source);
   add_parameter(request.target, "key", event.key);
-  add_parameter(request.target, "expect", expect);
+  if (expect) { add_parameter(request.target, "expect", std::to_string(expect->offset)); }
+  if (expect && expect->partition != 0) {
+    add_parameter(request.target, "partition", std::to_string(expect->partition));
+  }
   if (const auto type = stated_type(event); !type.empty()) { request.headers.emplace_back("Content-Type", type); }
   for (const auto& [name, value] : event.headers) { request.headers.emplace_back(wire_header(name), value); }
   return request;
@@ -130,6 +162,7 @@ struct Client::Call {
   Tries tries;
   std::string_view route;   // the request's target without its query
   std::string token;        // of the last attempt
+  std::string id;           // of a DELETE, until a response comes: a broker would repeat a 504 too
   bool redirected = false;  // the current member is asked at once: it is new, or the token is
   std::size_t redirections = 0;
   bool maybe_done = false;      // an earlier attempt was handed over and its answer lost
@@ -170,8 +203,8 @@ Result<BatchPublished> Client::publish_body(std::string_view topic, const Outgoi
 }
 
 Result<BatchPublished> Client::publish_expecting(std::string_view topic, const OutgoingEvent& event,
-                                                 std::uint64_t next_offset) {
-  const auto request = publish_request(topic, event, std::to_string(next_offset));
+                                                 std::uint64_t next_offset, std::uint32_t partition) {
+  const auto request = publish_request(topic, event, NextOffset{.offset = next_offset, .partition = partition});
   if (!request) { return std::unexpected(request.error()); }
   return results_of(event.id.empty() ? ask_leader(*request) : ask_twice(*request), topic);
 }
@@ -218,8 +251,28 @@ void Client::learn_members() {
   const auto token = tokens_.current();
   if (!token || !check_client(options_)) { return; }
   connection().set_token(*token);
-  learn_over(connection(), Clock::now() + std::max(options_.deadline, options_.connect_timeout),
-             options_.connect_timeout);
+  const Deadline deadline = Clock::now() + std::max(options_.deadline, options_.connect_timeout);
+  std::ignore = learn_over(connection(), deadline, options_.connect_timeout);
+}
+
+Result<void> Client::learn_from(const HttpResponse& response) {
+  const std::string server = members_.current().text();
+  if (response.status != 200) {
+    Error error = refusal(server, decode_problem(response.status, "", response.body));
+    return error.is_other_cluster() ? std::unexpected(std::move(error)) : Result<void>();
+  }
+  const auto cluster = decode_cluster(response.body);
+  if (!cluster) { return {}; }
+  if (!members_.recognize(cluster->cluster_id)) {
+    Problem problem;
+    problem.status = 503;
+    problem.title = "it belongs to cluster " + cluster->cluster_id + ", not to " + members_.cluster_id();
+    problem.reason = "other-cluster";
+    return std::unexpected(refusal(server, std::move(problem)));
+  }
+  // A node without a cluster does not know the members of this one.
+  if (cluster->cluster_id == members_.cluster_id()) { members_.learn(cluster->endpoints()); }
+  return {};
 }
 
 bool Client::go_to(const Endpoint& endpoint) {
@@ -233,11 +286,17 @@ HttpConnection& Client::connection() {
   if (!connection_ || connection_->endpoint() != members_.current()) {
     connection_.emplace(members_.current(), "", trust_);
   }
+  connection_->set_cluster(members_.cluster_id());
   return *connection_;
 }
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Repeat repeat, std::string_view what) {
   Call call(repeat, what, options_);
+  if (options_.on_stale && may_accept_stale(request)) {
+    HttpRequest accepting = request;
+    add_parameter(accepting.target, "consistency", "stale");
+    return send(own_writes_.matter_to(request) ? own_writes_.awaited_by(accepting) : accepting, call);
+  }
   return own_writes_.matter_to(request) ? send(own_writes_.awaited_by(request), call) : send(request, call);
 }
 
@@ -247,12 +306,16 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
   call.route = std::string_view(request.target).substr(0, request.target.find('?'));
   tokens_.forgive();
   while (true) {
-    if (auto answer = attempt(request, call)) {
+    if (auto answer =
+            request.method == "DELETE" ? attempt(with_call_id(request, call.id), call) : attempt(request, call)) {
       // A 401 for this try says nothing about the one whose response was lost.
       if (!*answer && answer->error().needs_token() && call.maybe_done && request.method != "GET") {
         answer->error().code = errc::outcome_unknown;
       }
-      if (*answer) { own_writes_.note(request, **answer); }
+      if (*answer) {
+        own_writes_.note(request, **answer);
+        (*answer)->is_after_lost_answer = call.maybe_done;
+      }
       return std::move(*answer);
     }
     if (std::exchange(call.redirected, false)) {
@@ -306,7 +369,7 @@ std::optional<Result<HttpResponse>> Client::attempt(const HttpRequest& request, 
   return lost_answer(failure(errc::outcome_unknown, std::move(response.error().text)).error(), call);
 }
 
-/// Connects, and learns the members if that is due. Returns false if the member does not respond.
+/// Connects, and learns the members if that is due. Returns false if the member does not respond, or is none.
 bool Client::reach(HttpConnection& member, Call& call) {
   const auto began = Clock::now();
   const milliseconds patience = call.tries.connect_patience();
@@ -314,12 +377,18 @@ bool Client::reach(HttpConnection& member, Call& call) {
     call.tries.not_connected(std::move(opened.error()), began);
     return false;
   }
-  if (learned_ || options_.learning == Learning::off || learn_over(member, call.deadline, patience)) { return true; }
-  call.tries.not_connected({.text = members_.current().text() + ": no answer"}, began);
+  if (learned_ || options_.learning == Learning::off) { return true; }
+  auto learned = learn_over(member, call.deadline, patience);
+  if (learned) { return true; }
+  if (!learned.error().problem || !call.tries.refused(learned.error())) {
+    call.tries.not_connected({.text = std::move(learned.error().text)}, began);
+  }
   return false;
 }
 
 std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& call) {
+  call.id.clear();
+  if (options_.on_stale && response.header("Weir-Stale") == "true") { options_.on_stale(); }
   if (response.status >= 200 && response.status < 300) { return response; }
   const auto leader = address_in(response.header("Location"), call.route);
   if (response.status == 307 && leader && follow(*leader)) {
@@ -338,6 +407,7 @@ std::optional<Result<HttpResponse>> Client::judge(HttpResponse response, Call& c
                                                            : ", which is not a known member");
   }
   auto error = refusal(call.what, problem);
+  learned_ = learned_ && !error.is_other_cluster();
   if (!call.tries.refused(error, call.deadline)) {
     error.is_after_lost_answer = call.maybe_done;
     return std::unexpected(std::move(error));
@@ -369,15 +439,14 @@ std::optional<Result<HttpResponse>> Client::lost_answer(Error error, Call& call)
   return std::unexpected(std::move(error));
 }
 
-/// Learns the members. Returns false if the member did not answer at all; after any answer the request itself is tried.
-bool Client::learn_over(HttpConnection& connection, Deadline deadline, milliseconds silence_max) {
+/// Fails if the server does not respond, or is of another cluster. After any other response, the request is tried.
+Result<void> Client::learn_over(HttpConnection& connection, Deadline deadline, milliseconds silence_max) {
   const auto response = connection.exchange(HttpRequest{.target = "/v1/cluster"}, deadline, silence_max);
-  if (!response) { return false; }
-  learned_ = true;
-  if (const auto cluster = decode_cluster(response->body); response->status == 200 && cluster) {
-    members_.learn(cluster->endpoints());
-  }
-  return true;
+  if (!response) { return failure(errc::unreachable, members_.current().text() + ": no answer"); }
+  auto learned = learn_from(*response);
+  learned_ = learned.has_value();
+  connection.set_cluster(members_.cluster_id());
+  return learned;
 }
 
 }  // namespace weir::client

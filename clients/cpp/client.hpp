@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,8 +20,8 @@
 namespace weir::client {
 
 enum class Learning {
-  members,  ///< ask the cluster for its members, and use them too
-  off,      ///< use only the servers given
+  members,  ///< ask the cluster for its members, use them too, and skip servers of other clusters
+  off,      ///< use only the servers given, whatever their cluster
 };
 
 struct ClientOptions {
@@ -47,6 +48,8 @@ struct ClientOptions {
   TokenCallback token_callback = {};
   /// How long a callback that fails is retried. A call whose deadline comes first gives errc::unreachable.
   std::chrono::milliseconds token_retry_for = kTokenRetryFor;
+  /// If set, all reads but subscriptions accept the data of a stale member, and this is called for each such response.
+  std::function<void()> on_stale = {};
 
   /// `servers` as they are reached.
   [[nodiscard]] std::vector<Endpoint> endpoints() const;
@@ -73,9 +76,9 @@ class Client {
 
   /// The same for a content type that may hold a batch (application/x-ndjson): one result for each event.
   [[nodiscard]] Result<BatchPublished> publish_body(std::string_view topic, const OutgoingEvent& event);
-  /// Like publish_body, but only if `next_offset` is the topic's next offset. Otherwise the problem has the status 412.
+  /// Like publish_body, but only if `next_offset` is the next offset of that partition. Otherwise the status is 412.
   [[nodiscard]] Result<BatchPublished> publish_expecting(std::string_view topic, const OutgoingEvent& event,
-                                                         std::uint64_t next_offset);
+                                                         std::uint64_t next_offset, std::uint32_t partition = 0);
 
   /// Stores all events in order, or none. More than 65,536 events or 8 MiB of payload are refused with `too-large`
   /// before anything is sent. Without events, nothing is sent and the result is empty.
@@ -99,6 +102,8 @@ class Client {
 
   /// Asks the current member for the list of members; best effort. Publishing and reading do this by themselves.
   void learn_members();
+  /// Takes the members from the current one's response to GET /v1/cluster. Fails only if it is of another cluster.
+  [[nodiscard]] Result<void> learn_from(const HttpResponse& response);
 
   /// Makes the member that a broker named the current one. Returns false if there is a token and this is no known
   /// member, because nobody else may see the token, or if Members does not accept it.
@@ -130,7 +135,7 @@ class Client {
   bool reach(HttpConnection& member, Call& call);
   Result<HttpResponse> post(std::string_view topic, const OutgoingEvent& event);
   HttpConnection& connection();
-  bool learn_over(HttpConnection& connection, Deadline deadline, std::chrono::milliseconds silence_max);
+  Result<void> learn_over(HttpConnection& connection, Deadline deadline, std::chrono::milliseconds silence_max);
 
   ClientOptions options_;
   Members members_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "clients/cpp/arguments.hpp"
@@ -45,16 +46,18 @@ Result<ClusterSocket::State> ClusterSocket::connect(Deadline until, Deadline dea
 
 Result<ClusterSocket::State> ClusterSocket::open(Deadline deadline) {
   const auto began = Clock::now();
-  auto socket =
-      WebSocket::connect(member_, target_, subprotocol_, deadline, token_, client_.trust(), tries_.connect_patience());
+  auto socket = WebSocket::connect(member_, target_, subprotocol_, deadline, token_, client_.trust(),
+                                   tries_.connect_patience(), client_.members().cluster_id());
   const bool is_rejected = !socket && socket.error().answer && socket.error().answer->status == 401;
   if (is_rejected && client_.tokens().replace_once(token_)) { return State::waiting; }
   client_.tokens().forgive();
   if (socket) {
-    socket_ = *std::move(socket);
-    return State::opened;
-  }
-  if (const auto& answer = socket.error().answer) {
+    const auto learned = options().learning == Learning::members ? ask_cluster(deadline) : Result<void>();
+    if (learned || !tries_.refused(learned.error())) {
+      socket_ = *std::move(socket);
+      return State::opened;
+    }
+  } else if (const auto& answer = socket.error().answer) {
     Error error = refusal(member_.text(), decode_problem(answer->status, answer->header("Retry-After"), answer->body));
     const bool is_retried = tries_.refused(error);
     if (!is_retried && answer->status < 500) { return std::unexpected(std::move(error)); }
@@ -92,20 +95,16 @@ std::string ClusterSocket::ask(std::string target, Deadline deadline) {
   return answer && answer->status == 200 ? std::move(answer->body) : std::string();
 }
 
-void ClusterSocket::learn_members(Deadline deadline) {
-  if (options().learning == Learning::members) { ask_cluster(deadline); }
-}
-
 bool ClusterSocket::has_level(std::uint64_t level, Deadline deadline) {
-  if (level_ < level) { ask_cluster(deadline); }
+  if (level_ < level) { std::ignore = ask_cluster(deadline); }
   return level_ >= level;
 }
 
-void ClusterSocket::ask_cluster(Deadline deadline) {
-  const auto cluster = decode_cluster(ask("/v1/cluster", deadline));
-  if (!cluster) { return; }
-  level_ = cluster->level;
-  if (options().learning == Learning::members) { client_.members().learn(cluster->endpoints()); }
+/// Fails only if the member is of another cluster.
+Result<void> ClusterSocket::ask_cluster(Deadline deadline) {
+  const HttpResponse response{.status = 200, .headers = {}, .body = ask("/v1/cluster", deadline)};
+  if (const auto cluster = decode_cluster(response.body)) { level_ = cluster->level; }
+  return options().learning == Learning::members ? client_.learn_from(response) : Result<void>();
 }
 
 }  // namespace weir::client

@@ -22,7 +22,8 @@ class ClusterSocket {
                 std::chrono::milliseconds answer_timeout);
 
   /// Waits for the next try and a token, at most until `until`. Then it keeps the connection if that has the right
-  /// member and token, or else makes one try, which ends by `deadline`. An error means that a retry would fail too.
+  /// member and token, or else makes one try, which ends by `deadline` and learns the members. An error means that a
+  /// retry would fail too.
   [[nodiscard]] Result<State> connect(Deadline until, Deadline deadline);
   explicit operator bool() const { return socket_.has_value(); }
   WebSocket* operator->() { return &*socket_; }
@@ -40,8 +41,6 @@ class ClusterSocket {
 
   /// Returns the body of a GET from the connection's member; empty if that fails.
   [[nodiscard]] std::string ask(std::string target, Deadline deadline);
-  /// Asks that member for the others, unless ClientOptions::learning is off.
-  void learn_members(Deadline deadline);
   /// Whether that member reports at least this feature level.
   [[nodiscard]] bool has_level(std::uint64_t level, Deadline deadline);
 
@@ -53,7 +52,7 @@ class ClusterSocket {
 
  private:
   Result<State> open(Deadline deadline);
-  void ask_cluster(Deadline deadline);
+  Result<void> ask_cluster(Deadline deadline);
 
   Client client_;
   std::string_view target_;

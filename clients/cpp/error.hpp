@@ -51,6 +51,8 @@ struct Error {
   [[nodiscard]] bool is_forbidden() const { return problem && problem->status == 403; }
   /// 409: the topic has had its last event.
   [[nodiscard]] bool is_topic_closed() const { return problem && problem->name() == "topic-closed"; }
+  /// 503: the server belongs to another cluster than the one that the client keeps to.
+  [[nodiscard]] bool is_other_cluster() const { return problem && problem->reason == "other-cluster"; }
   /// 429: a quota of a pattern is used up. It is not retried, because only removing data or raising it helps.
   [[nodiscard]] bool is_quota_exceeded() const { return problem && problem->name() == "quota-exceeded"; }
   /// 429 until the deadline: the token publishes faster than it may. `problem->retry_after` says when it may again.

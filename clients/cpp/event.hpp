@@ -109,10 +109,14 @@ struct ReceivedEvent {
   bool last = false;  ///< it has closed its topic
   std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<BatchPart> batch = {};
+  bool is_stale = false;  ///< of get_key: its member may lack a later event
 };
 
 /// Returns the W3C trace context of an event, if it has one. An event with these `headers` continues the trace.
 [[nodiscard]] Headers trace_of(const ReceivedEvent& event);
+
+/// Returns an event with the same id, key, headers and marks. If it was read with Payload::exact, it keeps every byte.
+[[nodiscard]] OutgoingEvent copy_of(const ReceivedEvent& event);
 
 /// Returns the position in a cursor `<epoch>.<position>`. A cursor may carry more, so resume with the whole of it.
 [[nodiscard]] std::optional<std::uint64_t> cursor_position(std::string_view cursor);

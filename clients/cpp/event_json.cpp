@@ -299,6 +299,28 @@ Headers trace_of(const ReceivedEvent& event) {
   return trace;
 }
 
+OutgoingEvent copy_of(const ReceivedEvent& event) {
+  const auto members = json_object_without(event.json, "data").value_or(boost::json::object());
+  OutgoingEvent copy{.data = event.data,
+                     .id = event.id.value_or(""),
+                     .source = text_or(members, "source"),
+                     .key = event.key,
+                     .content_type = event.tombstone ? "" : text_or(members, "content_type"),
+                     .tombstone = event.tombstone,
+                     .created = event.created,
+                     .key_bytes = event.key_bytes,
+                     .raw_headers = event.raw_headers,
+                     .last = event.last,
+                     .ttl = event.ttl};
+  if (!copy.raw_headers.empty()) { return copy; }
+  const boost::json::object headers = object_from(members, "headers");
+  for (const auto& header : headers) {
+    const std::string name(header.key());
+    copy.headers.emplace_back(name, text_or(headers, name));
+  }
+  return copy;
+}
+
 Problem decode_problem(unsigned status, std::string_view retry_after, std::string_view body) {
   Problem problem;
   problem.status = status;

@@ -5,6 +5,7 @@
 
 #include "clients/cpp/arguments.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/utf8.hpp"
 
 namespace weir::client {
 namespace {
@@ -36,7 +37,14 @@ Result<std::string> terms_member(std::string_view name, const std::vector<std::s
 Result<void> add_filter_parameters(std::string& target, const EventFilter& filter) {
   const auto headers = header_terms(filter.headers);
   if (!headers) { return std::unexpected(headers.error()); }
-  for (const std::string& key : filter.keys) { target.append("&key=").append(percent_encode(key, Slash::escape)); }
+  const auto add_also_empty = [&target](std::string_view name, std::string_view value) {
+    target.append(target.contains('?') ? "&" : "?")
+        .append(name)
+        .append("=")
+        .append(percent_encode(value, Slash::escape));
+  };
+  for (const std::string& key : filter.keys) { add_also_empty("key", key); }
+  for (const std::string& source : filter.sources) { add_also_empty("source", source); }
   for (const std::string& term : *headers) { add_parameter(target, "header", term); }
   return {};
 }
@@ -44,10 +52,18 @@ Result<void> add_filter_parameters(std::string& target, const EventFilter& filte
 Result<std::string> filter_members(const EventFilter& filter) {
   const auto terms = header_terms(filter.headers);
   if (!terms) { return std::unexpected(terms.error()); }
-  const auto keys = terms_member("key", filter.keys);
-  const auto headers = terms_member("header", *terms);
-  if (!keys || !headers) { return std::unexpected(keys ? headers.error() : keys.error()); }
-  return *keys + *headers;
+  std::vector<std::string> text_keys;
+  std::vector<std::string> binary_keys;
+  for (const std::string& key : filter.keys) {
+    values::is_utf8(key) ? text_keys.push_back(key) : binary_keys.push_back(base64_encode(key));
+  }
+  std::string members;
+  for (const auto& member : {terms_member("key", text_keys), terms_member("key_base64", binary_keys),
+                             terms_member("header", *terms), terms_member("source", filter.sources)}) {
+    if (!member) { return member; }
+    members += *member;
+  }
+  return members;
 }
 
 }  // namespace weir::client

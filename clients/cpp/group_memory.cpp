@@ -2,8 +2,9 @@
 
 #include <unistd.h>
 
-#include <random>
 #include <utility>
+
+#include "clients/cpp/http.hpp"
 
 namespace weir::client {
 namespace {
@@ -37,10 +38,7 @@ void GroupMemory::forget(std::string_view group) {
 
 std::string GroupMemory::claim_id(std::string_view group) {
   std::string& id = entry(group).claim_id;
-  if (id.empty()) {
-    std::random_device random;
-    id = std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
-  }
+  if (id.empty()) { id = random_id(); }
   return id + '-' + std::to_string(::getpid());
 }
 

@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
+#include <tuple>
 #include <utility>
 
 #include "clients/cpp/arguments.hpp"
@@ -41,6 +42,7 @@ std::string claim_target(std::string_view group, const ClaimOptions& options, mi
                        "&lease=" + std::to_string(options.lease.count()) + "ms";
   if (wait.count() > 0) { target += "&wait=" + std::to_string(wait.count()) + "ms"; }
   if (options.payload == Payload::exact) { target += "&data=base64"; }
+  if (options.max_bytes != 0) { target += "&max_bytes=" + std::to_string(options.max_bytes); }
   return target;
 }
 
@@ -69,16 +71,42 @@ Result<GroupClaim> decode_claim(std::string_view body) {
                    .cursor = text_or(*object, "cursor"),
                    .gap = std::string(json_member(body, "gap").value_or("")),
                    .deliveries = json_u64(*object, "deliveries").value_or(0)};
+  claim.patterns = texts_from(*object, "patterns");
   claim.gap_detail = text_or(object_from(*object, "gap"), "detail");
   return claim;
 }
 
-/// Makes a lease the client's own: its next claim is another one.
-Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view group, std::string_view body) {
+/// Whether `wide` matches every topic that `narrow` does.
+bool pattern_covers(std::string_view wide, std::string_view narrow) {
+  const auto take_level = [](std::string_view& rest) {
+    const std::string_view level = rest.substr(0, rest.find('/'));
+    rest.remove_prefix(std::min(level.size() + 1, rest.size()));
+    return level;
+  };
+  while (!wide.empty() && !narrow.empty()) {
+    const std::string_view own = take_level(wide);
+    const std::string_view other = take_level(narrow);
+    if (own == "**" || own == "#") { return true; }
+    if (other == "**" || other == "#" || (own != other && own != "*" && own != "+")) { return false; }
+  }
+  return wide.empty() && narrow.empty();
+}
+
+/// Makes a lease the client's own: its next claim is another one. If the group has got other topics than `named`, it
+/// gives the lease back, and the next claim names its topics to the broker again.
+Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view group, std::string_view body,
+                                             const std::vector<std::string>& named) {
   client.group_memory().note_leased(group);
   auto claimed = decode_claim(body);
   if (!claimed) { return std::unexpected(std::move(claimed.error())); }
-  return *std::move(claimed);
+  const auto is_named = [&named](const std::string& pattern) {
+    return std::ranges::any_of(named, [&pattern](const std::string& one) { return pattern_covers(one, pattern); });
+  };
+  if (named.empty() || std::ranges::all_of(claimed->patterns, is_named)) { return *std::move(claimed); }
+  // If the nack fails, the lease expires.
+  std::ignore = nack_group(client, group, claimed->lease, {.count = false});
+  client.group_memory().forget(group);
+  return std::nullopt;
 }
 
 enum class Retry : std::uint8_t { safe = 1, unsafe = 2 };
@@ -94,13 +122,15 @@ Result<HttpResponse> send_with_next(Client& client, std::string_view group, Http
   add_parameter(request.target, "next_lease", std::to_string(next.lease.count()) + "ms");
   add_parameter(request.target, "claim_id", client.group_memory().claim_id(group));
   if (next.payload == Payload::exact) { add_parameter(request.target, "data", "base64"); }
+  if (next.max_bytes != 0) { add_parameter(request.target, "max_bytes", std::to_string(next.max_bytes)); }
   return send_retrying(client, request, retry);
 }
 
-Result<std::optional<GroupClaim>> take_next(Client& client, std::string_view group, std::string_view body) {
+Result<std::optional<GroupClaim>> take_next(Client& client, std::string_view group, std::string_view body,
+                                            const NextClaim& asked) {
   const std::string_view next = json_member(body, "next").value_or("null");
   if (next == "null") { return std::nullopt; }
-  return take_claim(client, group, next);
+  return take_claim(client, group, next, asked.topics);
 }
 
 HttpRequest commit_request(std::string_view group, std::string_view lease, std::string_view cursor) {
@@ -128,7 +158,11 @@ Result<std::string> body_of(const Batch& batch) {
   }
   if (!batch.expect.empty()) {
     boost::json::object expect;
-    for (const auto& [topic, next] : batch.expect) { expect[topic] = boost::json::object{{"next", next}}; }
+    for (const auto& [topic, next, partition] : batch.expect) {
+      boost::json::object expected{{"next", next}};
+      if (partition != 0) { expected["partition"] = partition; }
+      expect[topic] = std::move(expected);
+    }
     body += R"(,"expect":)" + boost::json::serialize(expect);
   }
   return body + '}';
@@ -167,6 +201,10 @@ Result<GroupAnswer> create_group(Client& client, std::string_view group, const s
   return created;
 }
 
+bool has_more_topics(const Error& error) {
+  return error.problem && (error.problem->name() == "more-topics" || error.problem->reason == "more-topics");
+}
+
 Result<GroupAnswer> group_info(Client& client, std::string_view group) {
   return answer_of(client.get(target_of(group), "application/json"));
 }
@@ -194,7 +232,9 @@ Result<GroupAnswer> change_group(Client& client, std::string_view group, const G
   if (auto valid = check_lanes(change.order.value_or(Order::none), change.lanes); !valid) {
     return std::unexpected(std::move(valid.error()));
   }
-  if (!change.dead_letters && !change.order) { return failure(errc::bad_argument, "the change names nothing"); }
+  if (!change.dead_letters && !change.order && change.patterns.empty()) {
+    return failure(errc::bad_argument, "the change names nothing");
+  }
   boost::json::object body;
   if (const auto& dead = change.dead_letters) {
     body = {{"max_deliveries", nullptr}, {"dead_letter", nullptr}};
@@ -208,6 +248,11 @@ Result<GroupAnswer> change_group(Client& client, std::string_view group, const G
     body["order"] = order_name(*change.order);
   }
   if (change.lanes != 0) { body["lanes"] = change.lanes; }
+  if (!change.patterns.empty()) {
+    body["patterns"] = boost::json::array(change.patterns.begin(), change.patterns.end());
+  }
+  if (!change.from.empty()) { body["from"] = change.from; }
+  if (change.skip) { body["skip"] = true; }
   auto changed = answer_of(client.ask_twice(json_request("PUT", target_of(group), boost::json::serialize(body))));
   if (changed && change.order) { client.group_memory().note_order(group, *change.order, change.lanes); }
   return changed;
@@ -232,7 +277,11 @@ Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group, 
         client.ask_twice(json_request("POST", target + "&claim_id=" + client.group_memory().claim_id(group), {}));
     if (!response) { return std::unexpected(response.error()); }
     if (creates) { client.group_memory().note_joined(group, shape); }
-    if (response->status != 204) { return take_claim(client, group, response->body); }
+    if (response->status != 204) {
+      auto taken = take_claim(client, group, response->body, options.topics);
+      if (!taken || *taken || creates) { return taken; }
+      continue;
+    }
     left -= wait;
     if (left.count() <= 0) { return std::nullopt; }
   }
@@ -247,7 +296,7 @@ Result<std::optional<GroupClaim>> commit_and_claim(Client& client, std::string_v
                                                    std::string_view cursor, const NextClaim& next) {
   const auto response = send_with_next(client, group, commit_request(group, lease, cursor), Retry::safe, next);
   if (!response) { return std::unexpected(response.error()); }
-  return take_next(client, group, response->body);
+  return take_next(client, group, response->body, next);
 }
 
 Result<GroupAnswer> renew_group(Client& client, std::string_view group, std::string_view lease, milliseconds span) {
@@ -281,7 +330,7 @@ Result<BatchAndClaim> publish_and_claim(Client& client, const Batch& batch, cons
   if (!response) { return std::unexpected(response.error()); }
   auto published = decode_batch(response->body, {}, batch.publish.size());
   if (!published) { return std::unexpected(std::move(published.error())); }
-  auto claimed = take_next(client, batch.commit->group, response->body);
+  auto claimed = take_next(client, batch.commit->group, response->body, next);
   if (!claimed) { return std::unexpected(std::move(claimed.error())); }
   return BatchAndClaim{.published = *std::move(published), .next = *std::move(claimed)};
 }

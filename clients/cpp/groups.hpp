@@ -26,6 +26,8 @@ struct GroupAnswer {
 [[nodiscard]] Result<GroupAnswer> create_group(Client& client, std::string_view group,
                                                const std::vector<std::string>& patterns, std::string_view from,
                                                Order order = Order::none, std::uint64_t lanes = 0);
+/// Whether create_group or a claim was refused only because the group reads more topics than were named.
+[[nodiscard]] bool has_more_topics(const Error& error);
 /// Returns the group's cursor, lag and leases.
 [[nodiscard]] Result<GroupAnswer> group_info(Client& client, std::string_view group);
 /// Moves the group to a cursor, "earliest", "latest" or a time. This cancels its leases.
@@ -44,6 +46,10 @@ struct GroupChange {
   std::optional<DeadLetters> dead_letters = {};
   std::optional<Order> order = {};
   std::uint64_t lanes = 0;  ///< only with an order; 0 = the broker's default
+  /// The group's topics. If it is past retained events of a new one, that is refused with "conflict", unless `skip`.
+  std::vector<std::string> patterns = {};
+  std::string from = {};  ///< where the group begins, if `patterns` creates it
+  bool skip = false;
 };
 /// Makes the whole change or none of it. Another order or number of lanes is refused with "conflict" while events are
 /// leased or waiting.
@@ -71,6 +77,7 @@ struct ClaimOptions {
   Payload payload = Payload::shown;
   Order order = Order::none;  ///< as for create_group; needs `topics`
   std::uint64_t lanes = 0;
+  std::uint64_t max_bytes = 0;  ///< of payload; 0 = the broker's default
 };
 
 struct GroupClaim {
@@ -82,7 +89,8 @@ struct GroupClaim {
   std::string gap;     ///< events before them that are gone, as JSON; empty = none
   /// How often the event was handed out alone, this time included. 0 = its range was never lost or given back.
   std::uint64_t deliveries = 0;
-  std::string gap_detail = {};  ///< `gap` as a sentence that names the topic and the cause
+  std::string gap_detail = {};             ///< `gap` as a sentence that names the topic and the cause
+  std::vector<std::string> patterns = {};  ///< what the group reads; empty if the request has named that
 };
 /// Claims the next events that no other worker has; returns nothing if there were none in time. Check GroupClaim::gap,
 /// or use a Worker, which does.
@@ -92,6 +100,8 @@ struct GroupClaim {
 ///
 /// A client creates a group once. If the group is removed after that, claims are refused with "not-found" until
 /// create_group is called, so that nobody processes all events again by accident.
+///
+/// While the group reads more than ClaimOptions::topics, claims lease nothing, and fail with has_more_topics().
 [[nodiscard]] Result<std::optional<GroupClaim>> claim(Client& client, std::string_view group,
                                                       const ClaimOptions& options);
 
@@ -105,6 +115,8 @@ struct NextClaim {
   std::uint64_t max = 10;
   std::chrono::milliseconds lease{30'000};
   Payload payload = Payload::shown;
+  std::uint64_t max_bytes = 0;
+  std::vector<std::string> topics = {};  ///< if the group reads others too, there is no next claim
 };
 /// Like commit_group, and returns the next claim. Nothing: the commit is stored, and there are no events now;
 /// call `claim`.
@@ -135,9 +147,14 @@ struct Batch {
     std::string lease;
     std::string cursor;
   };
+  struct Expectation {
+    std::string topic;
+    std::uint64_t next = 0;  ///< the next offset of that partition
+    std::uint32_t partition = 0;
+  };
   std::vector<std::pair<std::string, OutgoingEvent>> publish = {};  ///< topics and events
   std::optional<Commit> commit = {};
-  std::vector<std::pair<std::string, std::uint64_t>> expect = {};  ///< topics and their next offsets, one for each
+  std::vector<Expectation> expect = {};  ///< one for each topic
   std::string key = {};  ///< Idempotency-Key; with it, or ids on all events, the batch is repeated after a lost answer
 };
 

@@ -49,14 +49,10 @@ std::string authorization(std::string_view token) {
   return size == 0 ? std::string{} : "Bearer " + std::string(text.substr(0, size));
 }
 
-namespace {
-
-std::string random_id_prefix() {
+std::string random_id() {
   std::random_device random;
-  return std::to_string(std::uniform_int_distribution<std::uint64_t>()(random)) + '-';
+  return std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
 }
-
-}  // namespace
 
 struct HttpConnection::Impl {
   Impl(Endpoint to, std::string_view token, Trust whom)
@@ -108,10 +104,11 @@ struct HttpConnection::Impl {
   }
 
   Creator creator;
-  std::string id_prefix = random_id_prefix();
+  std::string id_prefix = random_id() + '-';
   std::uint64_t request_count = 0;
   Endpoint endpoint;
   std::string access;  // the value of Authorization; empty: none is sent
+  std::string cluster_id;
   Trust trust;
   asio::io_context io{1};
   tls::Stream stream{tcp::socket(io)};
@@ -137,10 +134,15 @@ void HttpConnection::set_token(std::string_view token) {
   impl_->access = authorization(token);
 }
 
+void HttpConnection::set_cluster(std::string_view cluster_id) {
+  impl_->cluster_id = cluster_id;
+}
+
 std::expected<void, TransportError> HttpConnection::open(Deadline deadline, std::chrono::milliseconds silence_max) {
   if (impl_->creator.is_another_process()) {
     HttpConnection own(impl_->endpoint, {}, impl_->trust);
     own.impl_->access = impl_->access;
+    own.impl_->cluster_id = impl_->cluster_id;
     *this = std::move(own);
   }
   if (impl_->usable()) { return {}; }
@@ -153,7 +155,8 @@ std::expected<void, TransportError> HttpConnection::open(Deadline deadline, std:
 namespace {
 
 http::request<http::string_body> to_beast(const HttpRequest& request, const Endpoint& endpoint,
-                                          const std::string& access, const std::string& id) {
+                                          const std::string& access, const std::string& cluster_id,
+                                          const std::string& id) {
   http::request<http::string_body> out;
   out.version(11);
   out.method_string(request.method);
@@ -162,6 +165,7 @@ http::request<http::string_body> to_beast(const HttpRequest& request, const Endp
   for (const auto& [name, value] : request.headers) { out.insert(name, value); }
   if (out.count(http::field::host) == 0) { out.set(http::field::host, endpoint.address()); }
   if (!access.empty()) { out.set(http::field::authorization, access); }
+  if (!cluster_id.empty()) { out.set(kClusterHeader, cluster_id); }
   out.set(kRequestIdHeader, id);
   out.body() = request.body;
   out.prepare_payload();
@@ -179,7 +183,7 @@ std::expected<HttpResponse, TransportError> HttpConnection::exchange(const HttpR
                                                                      std::chrono::milliseconds silence_max) {
   if (auto opened = open(deadline, silence_max); !opened) { return std::unexpected(std::move(opened.error())); }
   const std::string id = impl_->next_request_id();
-  const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, id);
+  const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, impl_->cluster_id, id);
   const auto written =
       impl_->finish({deadline, silence_max}, [&](Finished done) { http::async_write(impl_->stream, outgoing, done); });
   // A broker that refuses early (too large) answers and closes while the body is still being sent: read its answer.
@@ -219,7 +223,7 @@ std::expected<HttpResponse, TransportError> HttpConnection::download(const HttpR
   };
   if (auto opened = open(Clock::now() + silence_max); !opened) { return std::unexpected(std::move(opened.error())); }
   const std::string id = impl_->next_request_id();
-  const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, id);
+  const auto outgoing = to_beast(request, impl_->endpoint, impl_->access, impl_->cluster_id, id);
   if (const auto error = impl_->finish({Deadline::max(), silence_max},
                                        [&](Finished done) { http::async_write(impl_->stream, outgoing, done); })) {
     return failed(error);

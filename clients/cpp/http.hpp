@@ -32,6 +32,8 @@ struct HttpResponse {
   unsigned status = 0;
   std::vector<std::pair<std::string, std::string>> headers;
   std::string body;
+  /// Set by a Client: the response to an earlier try was lost, and that one may have been carried out.
+  bool is_after_lost_answer = false;
 
   /// Returns the first header of that name, whatever its case; empty if there is none.
   [[nodiscard]] std::string_view header(std::string_view name) const;
@@ -39,6 +41,8 @@ struct HttpResponse {
 
 /// Sent with every request. Brokers echo it.
 inline constexpr std::string_view kRequestIdHeader = "Weir-Request-Id";
+/// The id of the client's cluster, once it is known. A broker of another cluster refuses the request.
+inline constexpr std::string_view kClusterHeader = "Weir-Cluster";
 
 /// Whether a broker may have acted on a request that got no answer. A broker never acts on a request that was cut
 /// before its last byte, because its length was announced.
@@ -49,6 +53,9 @@ struct TransportError {
   std::string text;
   bool certificate_refused = false;  ///< the server did not prove its name, and trying again would not change that
 };
+
+/// Returns random digits, for an id that no other call or process has.
+[[nodiscard]] std::string random_id();
 
 /// The value of the header Authorization that shows `token`; empty if there is none. Blanks and line ends around the
 /// token are left out. One with blanks inside is cut there, so that it cannot become another header.
@@ -72,6 +79,8 @@ class HttpConnection {
   [[nodiscard]] const Endpoint& endpoint() const;
   /// Sends this token with the following requests; empty: none.
   void set_token(std::string_view token);
+  /// Likewise for kClusterHeader.
+  void set_cluster(std::string_view cluster_id);
 
   /// Connects unless there is a live connection. A connection that the server has closed meanwhile is replaced.
   /// Here and below, it gives up before the deadline if no byte moves for `silence_max`.

@@ -26,6 +26,14 @@ Result<IdAnswer> id_answer(Result<HttpResponse> response) {
 
 }  // namespace
 
+Result<IdAnswer> find_id(Client& client, std::string_view topic, std::string_view id, std::string_view source) {
+  HttpRequest request = id_request("GET", topic, id);
+  add_parameter(request.target, "source", source);
+  auto response = client.ask_twice(request);
+  if (!response) { return std::unexpected(std::move(response.error())); }
+  return id_answer(std::move(response));
+}
+
 Result<IdAnswer> claim_id(Client& client, std::string_view topic, std::string_view id, const IdClaimOptions& options) {
   HttpRequest request = id_request("PUT", topic, id);
   add_parameter(request.target, "source", options.source);
@@ -46,7 +54,15 @@ Result<IdAnswer> release_id(Client& client, std::string_view topic, std::string_
 }
 
 Result<IdAnswer> cancel_event(Client& client, std::string_view topic, std::string_view id, std::string_view source) {
-  return release_id(client, topic, id, {}, source);
+  HttpRequest request = id_request("DELETE", topic, id);
+  add_parameter(request.target, "source", source);
+  auto response = client.ask_twice(request);
+  const bool was_retried = response && response->is_after_lost_answer;
+  auto answer = id_answer(std::move(response));
+  if (!answer || answer->id.state == "cancelled" || !was_retried) { return answer; }
+  return failure(
+      errc::outcome_unknown,
+      "no event with this id is scheduled now, but a request whose response was lost may have cancelled one");
 }
 
 }  // namespace weir::client

@@ -23,6 +23,9 @@ struct IdAnswer {
   std::string json;
 };
 
+/// Returns where the id's event is, or who has claimed it. If the topic does not know it: errc::refused, `not-found`.
+[[nodiscard]] Result<IdAnswer> find_id(Client& client, std::string_view topic, std::string_view id,
+                                       std::string_view source = {});
 /// Claims an id without an event. The owner renews its lease with the same call, or makes the claim last for good with
 /// a lease of 0. Tried again after a lost answer: `id.owner` then shows whether the first try succeeded. Without an
 /// owner, nothing could show it, so a lost answer is errc::outcome_unknown.
@@ -33,8 +36,8 @@ struct IdAnswer {
 [[nodiscard]] Result<IdAnswer> release_id(Client& client, std::string_view topic, std::string_view id,
                                           std::string_view owner, std::string_view source = {});
 
-/// Cancels a scheduled event, which frees its id. `id.state` is "cancelled", or "released" if nothing has this id, as
-/// after an earlier cancellation whose response was lost. If the event was delivered: errc::refused, "conflict".
+/// Cancels a scheduled event, which frees its id. `id.state` is "cancelled", or "released" if nothing has this id;
+/// after a lost response, that is errc::outcome_unknown. If the event was delivered: errc::refused, "conflict".
 [[nodiscard]] Result<IdAnswer> cancel_event(Client& client, std::string_view topic, std::string_view id,
                                             std::string_view source = {});
 

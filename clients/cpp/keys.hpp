@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "clients/cpp/client.hpp"
@@ -11,6 +12,8 @@ namespace weir::client {
 struct GetKeyOptions {
   bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
   Payload payload = Payload::shown;
+  std::uint64_t min_position = 0;  ///< only a member that has applied this position responds
+  bool accepts_stale = false;      ///< a member that is cut off from the leader responds too; not with `linearizable`
 };
 
 /// Returns the latest event of a key. If it has none, or is deleted: errc::refused, with the problem `not-found`.
@@ -18,7 +21,8 @@ struct GetKeyOptions {
                                             const GetKeyOptions& options = {});
 
 /// Stores a tombstone, whether or not the key has an event. As with any publish, it is retried after a lost response
-/// only if it has an `id`: a duplicate could delete a newer value.
+/// only if it has an `id`: a duplicate could delete a newer value. A closed topic takes no tombstone: its key is
+/// erased, and the result has position 0.
 [[nodiscard]] Result<Published> delete_key(Client& client, std::string_view topic, std::string_view key,
                                            std::string_view id = {});
 

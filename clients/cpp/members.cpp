@@ -55,6 +55,18 @@ void Members::learn(const std::vector<Endpoint>& cluster) {
   prefer(here);
 }
 
+bool Members::recognize(std::string_view cluster_id) {
+  if (cluster_id.empty()) { return true; }
+  if (cluster_id_.empty()) { cluster_id_ = cluster_id; }
+  if (cluster_id != cluster_id_) { return false; }
+  only_others_since_.reset();
+  return true;
+}
+
+std::optional<std::chrono::steady_clock::time_point> Members::note_other_cluster() {
+  return std::exchange(only_others_since_, only_others_since_.value_or(std::chrono::steady_clock::now()));
+}
+
 void Members::move_on(Why why) {
   current_ = (current_ + 1) % all_.size();
   refused_ = why == Why::certificate_refused ? refused_ + 1 : 0;

@@ -1,16 +1,19 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "clients/cpp/endpoint.hpp"
 
 namespace weir::client {
 
-/// The brokers that a client may talk to: those it was given, then those it learned from them. A plain value without
-/// sockets; one thread at a time.
+/// The brokers that a client may talk to: those it was given, then those it learned from them, and the id of their
+/// cluster. A plain value without sockets; one thread at a time.
 class Members {
  public:
   /// More members than a cluster can have. Members that an answer lists beyond this are ignored.
@@ -39,6 +42,15 @@ class Members {
   /// Replaces the members learned before; the current one stays current.
   void learn(const std::vector<Endpoint>& cluster);
 
+  /// The cluster that the client keeps to; empty until a member has named it.
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  /// Takes the id that a server reports, which is empty while it has no cluster. Returns false for another cluster's.
+  [[nodiscard]] bool recognize(std::string_view cluster_id);
+  /// Another cluster has responded. Returns since when only others have; nothing if this one was the first.
+  std::optional<std::chrono::steady_clock::time_point> note_other_cluster();
+  /// The next cluster that responds becomes the client's.
+  void forget_cluster() { cluster_id_.clear(); }
+
   enum class Why : std::uint8_t { failed = 1, certificate_refused = 2 };
   /// Called when the current member failed: makes the next in the list current.
   void move_on(Why why = Why::failed);
@@ -54,6 +66,8 @@ class Members {
   std::size_t current_ = 0;      // < all_.size()
   std::vector<Endpoint> plain_;  // learned and not accepted; at most kMembersMax
   std::size_t refused_ = 0;      // certificates in a row
+  std::string cluster_id_;
+  std::optional<std::chrono::steady_clock::time_point> only_others_since_;
 };
 
 }  // namespace weir::client

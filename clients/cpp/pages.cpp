@@ -20,6 +20,11 @@ Result<HttpRequest> page_request(std::string_view pattern, const PageOptions& op
   if (options.order == PageOrder::desc) { add_parameter(target, "order", "desc"); }
   if (options.partition) { add_parameter(target, "partition", std::to_string(*options.partition)); }
   if (options.linearizable) { add_parameter(target, "consistency", "linear"); }
+  if (options.accepts_stale) { add_parameter(target, "consistency", "stale"); }
+  add_parameter(target, "until", options.until);
+  if (options.max_bytes != 0) { add_parameter(target, "max_bytes", std::to_string(options.max_bytes)); }
+  if (options.wait.count() != 0) { add_parameter(target, "wait", std::to_string(options.wait.count()) + "ms"); }
+  if (options.min_position != 0) { add_parameter(target, "min_position", std::to_string(options.min_position)); }
   if (options.payload == Payload::exact) { add_parameter(target, "data", "base64"); }
   return HttpRequest{.method = "GET",
                      .target = std::move(target),
@@ -41,15 +46,27 @@ Result<EventPage> decode_page(std::string_view body, const PageOptions& options)
   return page;
 }
 
+/// After a wait in which no event has come.
+Result<EventPage> empty_page(const HttpResponse& response, const PageOptions& options) {
+  const std::string cursor(response.header("Weir-Cursor"));
+  return EventPage{.events = {}, .next = cursor.empty() ? options.from : "after:" + cursor, .is_last = true};
+}
+
 }  // namespace
 
 Result<EventPage> read(Client& client, std::string_view pattern, const PageOptions& options) {
+  if (options.wait >= client.options().answer_timeout) {
+    return failure(errc::bad_argument, "a page's wait must be shorter than ClientOptions::answer_timeout");
+  }
   const auto request = page_request(pattern, options);
   if (!request) { return std::unexpected(request.error()); }
   auto response = client.ask_twice(*request);
   if (!response) { return std::unexpected(std::move(response.error())); }
-  auto page = decode_page(response->body, options);
-  if (page) { page->is_closed = response->header("Weir-Closed") == "true"; }
+  auto page = response->status == 204 ? empty_page(*response, options) : decode_page(response->body, options);
+  if (page) {
+    page->is_closed = response->header("Weir-Closed") == "true";
+    page->is_stale = response->header("Weir-Stale") == "true";
+  }
   return page;
 }
 

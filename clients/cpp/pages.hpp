@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,7 +25,13 @@ struct PageOptions {
   std::optional<std::uint32_t> partition = {};
   bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
   Payload payload = Payload::shown;
-  EventFilter filter = {};  ///< `key` counts as one of its keys; repeat both for each page
+  EventFilter filter = {};      ///< `key` counts as one of its keys; repeat both for each page
+  std::string until = {};       ///< the last offset, cursor or time to read
+  std::uint64_t max_bytes = 0;  ///< of payload; 0: the broker's default
+  /// If no event exists yet, wait for one. It must be shorter than ClientOptions::answer_timeout.
+  std::chrono::milliseconds wait{0};
+  std::uint64_t min_position = 0;  ///< only a member that has applied this position responds
+  bool accepts_stale = false;      ///< a member that is cut off from the leader responds too; not with `linearizable`
 };
 
 struct EventPage {
@@ -35,6 +42,7 @@ struct EventPage {
   /// Of one topic or partition that is read forward: the offset at which the read continues. On the last page, that is
   /// the topic's next offset, for Batch::expect, even if its events were removed.
   std::optional<std::uint64_t> next_offset = {};
+  bool is_stale = false;  ///< its member may lack events, so `is_last` only means the end of that member's data
 };
 
 /// A topic that does not exist is empty. Forward, events that were removed unread are the problem `gap`.

@@ -1,5 +1,6 @@
 #include "clients/cpp/removal.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "clients/cpp/json_fields.hpp"
@@ -8,26 +9,42 @@
 namespace weir::client {
 namespace {
 
-struct RemovalStep {
-  std::uint64_t removed = 0;
-  std::string next;  ///< empty: nothing is left
-};
+RemovedEvents::Key current_key_from(const boost::json::object& object) {
+  const auto encoded = json_text(object, "key_base64");
+  return {.topic = text_or(object, "topic"),
+          .key = encoded ? base64_decode(*encoded).value_or("") : text_or(object, "key")};
+}
 
-Result<RemovalStep> remove_some(Client& client, std::string_view topic, const RemoveEventsOptions& options,
-                                std::string_view after) {
-  HttpRequest request{.method = "DELETE", .target = events_target(topic)};
-  if (options.offset) { add_parameter(request.target, "offset", std::to_string(*options.offset)); }
-  if (options.partition) { add_parameter(request.target, "partition", std::to_string(*options.partition)); }
-  add_parameter(request.target, "key", options.key);
+/// Adds to `total`, and returns where the next request continues; empty: nothing is left.
+Result<std::string> remove_some(Client& client, const std::string& target, std::string_view after,
+                                RemovedEvents& total) {
+  HttpRequest request{.method = "DELETE", .target = target};
   add_parameter(request.target, "after", after);
-  if (options.dry_run) { add_parameter(request.target, "dry_run", "true"); }
   const auto response = client.ask_twice(request);
   if (!response) { return std::unexpected(response.error()); }
   const auto members = json_object(response->body).value_or(boost::json::object());
   const auto removed = json_u64(members, "removed");
+  const std::uint64_t copies = json_u64(members, "copies").value_or(0);
   std::string next = text_or(members, "next");
-  if (!removed || (!next.empty() && next == after)) { return not_a("that of a removal", response->body); }
-  return RemovalStep{.removed = *removed, .next = std::move(next)};
+  if (!removed || (!next.empty() && next == after && *removed + copies == 0)) {
+    return not_a("that of a removal", response->body);
+  }
+  total.events += *removed;
+  total.copies += copies;
+  for (RemovedEvents::Key& key : list_from(members, "current", current_key_from)) {
+    total.current.push_back(std::move(key));
+  }
+  return next;
+}
+
+bool has_empty_value(const EventFilter& filter) {
+  return std::ranges::any_of(filter.keys, &std::string::empty) ||
+         std::ranges::any_of(filter.sources, &std::string::empty) ||
+         std::ranges::any_of(filter.headers, [](const auto& header) { return header.second.empty(); });
+}
+
+bool is_latest_of_key(const Error& error) {
+  return error.problem && error.problem->reason == "latest-of-key";
 }
 
 /// errc::unreachable would promise that nothing has changed.
@@ -39,22 +56,36 @@ Error after_partial_removal(Error error, std::uint64_t removed) {
 
 }  // namespace
 
-Result<std::uint64_t> remove_events(Client& client, std::string_view topic, const RemoveEventsOptions& options) {
-  if (options.offset.has_value() != options.key.empty()) {
-    return failure(errc::bad_argument, "a removal needs either an offset or a key");
+Result<RemovedEvents> remove_events(Client& client, std::string_view topic, const RemoveEventsOptions& options) {
+  if (options.offset.has_value() != (options.key.empty() && options.filter.is_empty())) {
+    return failure(errc::bad_argument, "a removal needs either an offset, or a key, header or source");
   }
   if (options.partition && !options.offset) {
-    return failure(errc::bad_argument, "a removal by key covers all partitions");
+    return failure(errc::bad_argument, "a removal by a filter covers all partitions");
   }
-  std::uint64_t total = 0;
+  if (has_empty_value(options.filter)) { return failure(errc::bad_argument, "a removal takes no empty value"); }
+  std::string target = events_target(topic);
+  if (options.offset) { add_parameter(target, "offset", std::to_string(*options.offset)); }
+  if (options.partition) { add_parameter(target, "partition", std::to_string(*options.partition)); }
+  add_parameter(target, "key", options.key);
+  if (auto added = add_filter_parameters(target, options.filter); !added) { return std::unexpected(added.error()); }
+  if (options.dry_run) { add_parameter(target, "dry_run", "true"); }
+  RemovedEvents total;
   std::string after;
   do {
-    auto step = remove_some(client, topic, options, after);
-    if (!step && (total == 0 || options.dry_run)) { return std::unexpected(std::move(step.error())); }
-    if (!step) { return std::unexpected(after_partial_removal(std::move(step.error()), total)); }
-    total += step->removed;
-    after = std::move(step->next);
+    auto next = remove_some(client, target, after, total);
+    // It is asked for only where it is needed, so that older brokers take all other removals.
+    if (!next && options.keep_current && is_latest_of_key(next.error())) {
+      add_parameter(target, "keep_current", "true");
+      next = remove_some(client, target, after, total);
+    }
+    const std::uint64_t so_far = total.events + total.copies;
+    if (!next && (so_far == 0 || options.dry_run)) { return std::unexpected(std::move(next.error())); }
+    if (!next) { return std::unexpected(after_partial_removal(std::move(next.error()), so_far)); }
+    after = *std::move(next);
   } while (!after.empty());
+  std::ranges::sort(total.current);
+  total.current.erase(std::ranges::unique(total.current).begin(), total.current.end());
   return total;
 }
 

@@ -43,12 +43,27 @@ std::optional<std::uint64_t> count_missing(const boost::json::object& gap) {
   return from && to && *to >= *from ? std::optional(*to - *from + 1) : std::nullopt;
 }
 
+std::vector<std::uint64_t> numbers_from(const boost::json::object& frame, std::string_view name) {
+  std::vector<std::uint64_t> numbers;
+  const auto* const list = json_at(frame, name);
+  if (list == nullptr || !list->is_array()) { return numbers; }
+  for (const auto& each : list->get_array()) {
+    if (each.is_int64()) { numbers.push_back(static_cast<std::uint64_t>(each.get_int64())); }
+  }
+  return numbers;
+}
+
 }  // namespace
 
 Subscription::Subscription(ClientOptions client, SubscribeOptions options)
     : options_(std::move(options)),
       filter_members_(filter_members(options_.filter)),
       socket_(std::move(client), kSubscriptionsTarget, "weir.json.v1", kSubscribeTimeout) {}
+
+Subscription::Subscription(const Client& like, SubscribeOptions options)
+    : Subscription(like.options(), std::move(options)) {
+  socket_.client().members() = like.members();
+}
 
 Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
   const auto deadline = Clock::now() + timeout;
@@ -173,9 +188,7 @@ Result<void> Subscription::subscribe() {
   renewal_.reset();
   const bool renews = socket_.client().tokens().can_change() && time_to_expiry(socket_.token());
   renewal_look_at_ = renews ? Clock::now() : Deadline::max();
-  auto sent = send(subscribe_frame());
-  if (socket_) { socket_.learn_members(*answer_by_); }
-  return sent;
+  return send(subscribe_frame());
 }
 
 std::string Subscription::subscribe_frame() const {
@@ -187,6 +200,7 @@ std::string Subscription::subscribe_frame() const {
     frame += R"(,"until":"last")";
   }
   if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
+  if (options_.on_retracted) { frame += R"(,"removals":true)"; }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
   return frame + *filter_members_ + ",\"credit\":" + std::to_string(kCredit) + "}";
 }
@@ -212,6 +226,7 @@ Result<void> Subscription::handle(const std::string& frame) {
   if (op == "event") { return on_event(frame); }
   if (op == "error") { return on_error_frame(frame); }
   if (op == "gap") { return on_gap(frame); }
+  if (op == "retracted" && options_.on_retracted) { return on_retracted(frame); }
   const auto object = json_object(frame);
   if (!object) { return failure(errc::bad_answer, "a frame is not JSON: " + frame.substr(0, 200)); }
   const auto cursor = json_text(*object, "cursor").value_or("");
@@ -236,8 +251,11 @@ Result<void> Subscription::handle(const std::string& frame) {
   } else if (op == "finished") {
     is_all_sent_ = true;
     socket_.close();
-  } else if (op == "removed" && options_.on_removed) {
-    options_.on_removed({.topic = text_or(*object, "topic"), .cause = text_or(*object, "cause")});
+  } else if (op == "removed") {
+    if (options_.on_removed) {
+      options_.on_removed({.topic = text_or(*object, "topic"), .cause = text_or(*object, "cause")});
+    }
+    return advance(cursor);
   } else if (op == "goaway") {
     const std::string member = socket_.client().members().current().text();
     socket_.lost("it is stopping or out of service");
@@ -283,6 +301,20 @@ Result<void> Subscription::on_gap(const std::string& frame) {
   pending_.emplace_back(
       Gap{.missed = missed, .detail = text_or(*object, "detail"), .cause = text_or(*object, "cause")});
   return advance(json_text(*object, "resume").value_or(""));
+}
+
+Result<void> Subscription::on_retracted(const std::string& frame) {
+  const auto object = json_object(frame).value_or(boost::json::object());
+  const Retracted retracted{.topic = text_or(object, "topic"),
+                            .partition = json_partition(object),
+                            .offsets = numbers_from(object, "offsets"),
+                            .positions = numbers_from(object, "positions"),
+                            .cursor = text_or(object, "cursor")};
+  if (retracted.offsets.empty() || retracted.offsets.size() != retracted.positions.size()) {
+    return not_a("a retraction", frame);
+  }
+  options_.on_retracted(retracted);
+  return advance(retracted.cursor);
 }
 
 void Subscription::finish_resuming(std::optional<std::uint64_t> missed) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "clients/cpp/cluster_socket.hpp"
 #include "clients/cpp/filter.hpp"
@@ -17,6 +18,15 @@ namespace weir::client {
 struct Removed {
   std::string topic;
   std::string cause;  ///< "deleted" or "expired"
+};
+
+/// Events were removed. The subscription may never have had them, and may be told twice.
+struct Retracted {
+  std::string topic = {};
+  std::uint32_t partition = 0;
+  std::vector<std::uint64_t> offsets = {};
+  std::vector<std::uint64_t> positions = {};  ///< one for each offset
+  std::string cursor = {};
 };
 
 struct SubscribeOptions {
@@ -38,6 +48,9 @@ struct SubscribeOptions {
   /// A connection on which nothing arrives for so long, despite a ping, is lost.
   std::chrono::milliseconds idle_timeout = WebSocket::kIdleTimeout;
   EventFilter filter = {};
+  /// If set, the subscription follows removals: `next` calls this in order with the notices, whatever the filter is,
+  /// and `on_removed` also for the topics of a pattern. If it may have missed one, it gets a Gap.
+  std::function<void(const Retracted&)> on_retracted = {};
 };
 
 /// The connection was lost; the subscription reconnects by itself.
@@ -61,7 +74,7 @@ struct CaughtUp {
 struct Gap {
   std::optional<std::uint64_t> missed;  ///< nothing: their number is unknown
   std::string detail;                   ///< names the events, the topic and the cause
-  /// "retention", "deleted", "expired", "compaction" or "unknown".
+  /// "retention", "deleted", "expired", "compaction", "unknown", or "removals" for `on_retracted`.
   std::string cause = {};
 };
 
@@ -77,6 +90,8 @@ class Subscription {
  public:
   /// Connects at the first call of `next`.
   Subscription(ClientOptions client, SubscribeOptions options);
+  /// Begins with that client's options, cluster and current member.
+  Subscription(const Client& like, SubscribeOptions options);
 
   /// Returns what happened next, or nothing within `timeout` (one connection attempt may make it longer). An error ends
   /// the subscription. Handle Gap: it is the only sign that events are lost.
@@ -113,6 +128,7 @@ class Subscription {
   Result<void> on_error_frame(std::string_view frame);
   Result<void> on_event(const std::string& frame);
   Result<void> on_gap(const std::string& frame);
+  Result<void> on_retracted(const std::string& frame);
   void finish_resuming(std::optional<std::uint64_t> missed);
   Result<void> give_credit();
   Result<void> advance(const std::string& cursor);

@@ -12,11 +12,19 @@ using std::chrono::milliseconds;
 /// Short at first, because an election takes a few hundred milliseconds.
 constexpr milliseconds kPauseMin{50};
 constexpr milliseconds kPauseMax{1'000};
+/// Longer than a broker takes to restart, and shorter than a call's default deadline.
+constexpr milliseconds kRestartTime{5'000};
 
 /// docs/api/errors.md. A broker's 429 that names no time is a limit that does not pass; a proxy's has no type.
 bool is_temporary(const Problem& problem) {
   if (problem.status == 429) { return problem.retry_after || problem.type.empty(); }
+  if (problem.name() == "more-topics") { return false; }  // it lasts as long as a deployment, so a Worker waits for it
   return problem.status == 408 || problem.status == 503 || hides_outcome(problem);
+}
+
+/// Another member may serve the request at once.
+bool concerns_one_member(const Problem& problem) {
+  return problem.name() == "draining" || problem.name() == "unfit" || problem.reason == "stale";
 }
 
 }  // namespace
@@ -50,7 +58,13 @@ void Tries::no_answer(std::string why, Deadline began) {
 
 bool Tries::refused(const Error& error, Deadline deadline) {
   const Problem& problem = *error.problem;
+  if (error.is_other_cluster()) {
+    retry_ = Retry::other_cluster;
+    not_sent(error.text);
+    return true;
+  }
   if (!is_temporary(problem)) { return false; }
+  if (!problem.type.empty()) { detour_.reset(); }
   reason_ = error;
   const milliseconds asked = problem.retry_after.value_or(milliseconds(0));
   if (error.is_rate_limited() && asked >= std::chrono::floor<milliseconds>(deadline - Clock::now()) - kWayBack) {
@@ -60,7 +74,7 @@ bool Tries::refused(const Error& error, Deadline deadline) {
     asked_pause_ = asked;
   } else if (problem.name() == "overloaded") {
     retry_ = Retry::after_pause;  // backpressure often ends within milliseconds; the backoff grows to the time it names
-  } else if (problem.retry_after && problem.name() != "draining" && problem.name() != "unfit") {
+  } else if (problem.retry_after && !concerns_one_member(problem)) {
     retry_ = Retry::after_pause;
     asked_pause_ = std::min(asked, kPauseMax);
   }
@@ -71,12 +85,27 @@ void Tries::served(Clock::duration took) {
   to_connect_.reset_unless_needed(took);
   to_answer_.reset_unless_needed(took);
   move_count_ = 0;
+  detour_.reset();
   reason_ = {};
   unreached_.clear();
 }
 
+/// Called for each response of another cluster.
+bool Tries::has_lost_cluster(Members& members) {
+  const auto since = members.note_other_cluster();
+  if (!since || !detour_) { detour_ = Detour{.first_move = move_count_}; }
+  const std::size_t move_count = move_count_ - detour_->first_move;
+  const bool none_was_silent = ++detour_->other_count > move_count;
+  return since && move_count >= members.all().size() && (none_was_silent || Clock::now() >= *since + kRestartTime);
+}
+
 Tries::Next Tries::next(Members& members) {
   const Retry retry = std::exchange(retry_, Retry::at_once);
+  if (retry == Retry::other_cluster && has_lost_cluster(members)) {
+    members.forget_cluster();
+    detour_.reset();
+    return {.at = Clock::now(), .is_same_member = true};
+  }
   const std::size_t rounds = move_count_ / members.all().size();
   Next next{.at = Clock::now() + std::exchange(asked_pause_, {}), .is_same_member = retry == Retry::same_member};
   if (!next.is_same_member) {

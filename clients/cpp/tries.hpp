@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,9 @@ inline constexpr std::chrono::milliseconds kWayBack{250};
 ///
 /// The next member is tried at once. There is a backoff when all have been tried, and after a refusal that asks for a
 /// pause; it doubles with each round. Only a rate limit is waited out with the same member.
+///
+/// A server of another cluster is skipped. The client moves to that cluster only after a whole round without a response
+/// of its own, as after a restore; if some servers were silent, they first get time to restart.
 class Tries {
  public:
   struct Next {
@@ -61,7 +65,14 @@ class Tries {
 
  private:
   /// What the last failure means for the next try.
-  enum class Retry : std::uint8_t { at_once, after_pause, same_member, untrusted };
+  enum class Retry : std::uint8_t { at_once, after_pause, same_member, untrusted, other_cluster };
+  /// The tries since another cluster has responded, and the client's own has not.
+  struct Detour {
+    std::size_t first_move = 0;
+    std::size_t other_count = 0;  ///< responses of other clusters
+  };
+
+  [[nodiscard]] bool has_lost_cluster(Members& members);
 
   Patience to_connect_;  // grows with each round, so that dead members do not slow the search for a living one
   Patience to_answer_;
@@ -69,6 +80,7 @@ class Tries {
   std::chrono::milliseconds asked_pause_{0};
   std::size_t move_count_ = 0;
   std::size_t debt_count_ = 0;  // rate limits that outlast the deadline
+  std::optional<Detour> detour_;
   Error reason_;
   std::vector<std::string> unreached_;  // each once
 };

@@ -154,7 +154,8 @@ Result<ClusterView> decode_cluster(std::string_view body) {
                      .level_known = json_u64(*object, "level_known").value_or(0),
                      .held_back = list_from(*object, "level_held_back", held_back_from),
                      .throttle_bytes_per_s = json_u64(*object, "throttle_bytes_per_s").value_or(0),
-                     .throttled_by = json_text(*object, "throttled_by").value_or("")};
+                     .throttled_by = json_text(*object, "throttled_by").value_or(""),
+                     .cluster_id = text_or(*object, "cluster_id")};
 }
 
 Result<TopicView> decode_topic(std::string_view body) {
@@ -216,7 +217,8 @@ Result<PurgedView> decode_purged(std::string_view body) {
                     .erased = texts_from(*object, "erased"),
                     .pending = texts_from(*object, "pending"),
                     .unreachable = texts_from(*object, "unreachable"),
-                    .bucket_by = text_or(*object, "bucket_by")};
+                    .bucket_by = text_or(*object, "bucket_by"),
+                    .bucket_keeps = texts_from(*object, "bucket_keeps")};
 }
 
 Result<GivenUpView> decode_given_up(std::string_view body) {

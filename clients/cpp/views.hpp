@@ -54,6 +54,7 @@ struct ClusterView {
   std::vector<std::string> held_back;      ///< by these members, and why: "n3 (is not connected)"
   std::uint64_t throttle_bytes_per_s = 0;  ///< what publishers may send to the node that answered; 0: no limit
   std::string throttled_by = {};           ///< the member whose backlog of packing sets it
+  std::string cluster_id = {};             ///< empty: the node has no cluster yet
 
   /// The http addresses that can be connected to.
   [[nodiscard]] std::vector<Endpoint> endpoints() const;
@@ -76,7 +77,8 @@ struct PurgedView {
   std::vector<std::string> erased;
   std::vector<std::string> pending;
   std::vector<std::string> unreachable;
-  std::string bucket_by = {};  ///< when the bucket will hold none of it; empty = there is no bucket
+  std::string bucket_by = {};  ///< when no current object of the cluster will have it; empty = there is no bucket
+  std::vector<std::string> bucket_keeps = {};  ///< where it stays beyond that: "versions", "earlier-clusters"
 };
 [[nodiscard]] Result<PurgedView> decode_purged(std::string_view body);
 

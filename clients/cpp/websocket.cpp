@@ -103,16 +103,18 @@ WebSocket& WebSocket::operator=(WebSocket&&) noexcept = default;
 std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpoint& endpoint, std::string_view target,
                                                                      std::string_view subprotocol, Deadline deadline,
                                                                      std::string_view token, const Trust& trust,
-                                                                     std::chrono::milliseconds silence_max) {
+                                                                     std::chrono::milliseconds silence_max,
+                                                                     std::string_view cluster_id) {
   std::unique_ptr<Impl, Delete> impl(new Impl);
   tls::Stream& connection = impl->stream.next_layer();
   if (auto connected = connect_to(endpoint, trust, impl->io, connection, {deadline, silence_max}); !connected) {
     TransportError& error = connected.error();
     return std::unexpected(ConnectError{std::move(error.text), std::nullopt, error.certificate_refused});
   }
-  impl->stream.set_option(ws::stream_base::decorator([subprotocol, token](ws::request_type& request) {
+  impl->stream.set_option(ws::stream_base::decorator([subprotocol, token, cluster_id](ws::request_type& request) {
     request.set(http::field::sec_websocket_protocol, std::string(subprotocol));
     request.set(http::field::user_agent, "weir-client");
+    if (!cluster_id.empty()) { request.set(kClusterHeader, std::string(cluster_id)); }
     if (const std::string access = authorization(token); !access.empty()) {
       request.set(http::field::authorization, access);
     }

@@ -30,10 +30,12 @@ class WebSocket {
   };
 
   /// The request for the upgrade shows `token`, unless it is empty. Over TLS, the server must prove its name to `trust`
-  /// first. Here and in `send`, it gives up before the deadline if no byte moves for `silence_max`.
+  /// first. Here and in `send`, it gives up before the deadline if no byte moves for `silence_max`. With a
+  /// `cluster_id`, a broker of another cluster refuses.
   [[nodiscard]] static std::expected<WebSocket, ConnectError> connect(
       const Endpoint& endpoint, std::string_view target, std::string_view subprotocol, Deadline deadline,
-      std::string_view token = {}, const Trust& trust = Trust(), std::chrono::milliseconds silence_max = kAnySilence);
+      std::string_view token = {}, const Trust& trust = Trust(), std::chrono::milliseconds silence_max = kAnySilence,
+      std::string_view cluster_id = {});
   ~WebSocket();
   WebSocket(WebSocket&&) noexcept;
   WebSocket& operator=(WebSocket&&) noexcept;

@@ -138,11 +138,14 @@ Result<void> Worker::Slot::acquire() {
   }
   if (!asked_at_) { asked_at_ = Clock::now(); }
   auto claimed = claim(client_, worker_.group_,
-                       {.max = allowance_,
+                       {.topics = options_.topics,
+                        .from = options_.from,
+                        .max = allowance_,
                         .lease = options_.lease,
                         .wait = std::min(kWorkerClaimWait, client_.options().deadline / 2),
-                        .payload = options_.payload});
-  if (!claimed && has_problem(claimed.error(), "quota")) {
+                        .payload = options_.payload,
+                        .max_bytes = options_.max_bytes});
+  if (!claimed && (has_problem(claimed.error(), "quota") || has_more_topics(claimed.error()))) {
     note_served();
     if (!std::exchange(is_held_up_, true) && worker_.held_up_count_++ == 0) {
       worker_.notify(WorkerNotice::Kind::held_up, std::move(claimed.error().text));
@@ -217,7 +220,11 @@ Result<void> Worker::Slot::complete(const GroupClaim& claim) {
     }
     if (!asked_at_) { asked_at_ = Clock::now(); }
     auto next = commit_and_claim(client_, worker_.group_, claim.lease, claim.cursor,
-                                 {.max = allowance_, .lease = options_.lease, .payload = options_.payload});
+                                 {.max = allowance_,
+                                  .lease = options_.lease,
+                                  .payload = options_.payload,
+                                  .max_bytes = options_.max_bytes,
+                                  .topics = options_.topics});
     if (!next) { return std::unexpected(std::move(next.error())); }
     const Deadline asked_at = *std::exchange(asked_at_, std::nullopt);
     if (*next) { held_ = Held{.claim = **std::move(next), .renewed_at = asked_at}; }
@@ -303,6 +310,8 @@ Worker::~Worker() = default;
 
 Result<void> Worker::run(const Handler& handler) {
   if (auto prepared = prepare(); !prepared) { return prepared; }
+  // All keep to the cluster in which the group was found.
+  for (std::size_t n = 1; n < slots_.size(); ++n) { slots_[n]->client().members() = slots_[0]->client().members(); }
   return slots_.size() == 1 ? slots_.front()->run(handler) : run_threads(handler);
 }
 
@@ -316,9 +325,12 @@ Result<void> Worker::prepare() {
   while (slots_.size() < options_.concurrency) { slots_.push_back(std::make_unique<Slot>(*this)); }
   for (const auto& slot : slots_) { slot->reset(); }
   if (is_created_ || options_.topics.empty() || stopping_) { return {}; }
-  auto created =
-      create_group(slots_.front()->client(), group_, options_.topics, options_.from, options_.order, options_.lanes);
-  if (!created) { return std::unexpected(std::move(created.error())); }
+  if (!options_.is_created) {
+    auto created =
+        create_group(slots_.front()->client(), group_, options_.topics, options_.from, options_.order, options_.lanes);
+    if (!created && !has_more_topics(created.error())) { return std::unexpected(std::move(created.error())); }
+  }
+  for (const auto& slot : slots_) { slot->client().group_memory().note_joined(group_, {.patterns = options_.topics}); }
   is_created_ = true;
   return {};
 }

@@ -20,14 +20,14 @@ struct WorkerNotice {
     resumed = 2,          ///< a member serves it again
     lease_lost = 3,       ///< the lease ended before the commit, so another worker may get the events again
     handler_failed = 4,   ///< the event was given back
-    held_up = 5,          ///< too many events are leased or waiting for the group to hand out new ones; it keeps trying
+    held_up = 5,  ///< the group has too many events leased or waiting, or more topics than named; it keeps trying
   };
   Kind kind = Kind::connection_lost;
   std::string detail = {};
 };
 
 struct WorkerOptions {
-  /// What the group reads: `run` creates it, once. Empty: the group must exist.
+  /// What the group reads: `run` creates it, once, and waits while it reads more. Empty: the group must exist.
   std::vector<std::string> topics = {};
   std::string from = {};   ///< where a new group begins; empty: earliest
   std::uint64_t max = 10;  ///< events in one claim
@@ -48,6 +48,8 @@ struct WorkerOptions {
   std::uint64_t concurrency = 1;
   /// Replaces `retry_delay`. It gets the handler's error and GroupClaim::deliveries, and returns up to 12 hours.
   std::function<std::chrono::milliseconds(const Error&, std::uint64_t deliveries)> backoff = {};
+  std::uint64_t max_bytes = 0;  ///< of payload in one claim; 0 = the broker's default
+  bool is_created = false;      ///< the caller has created the group with `topics` already
 };
 
 /// A member of a consumer group: claims events, calls a handler for each, and commits them. Delivery is at least once.

@@ -193,6 +193,47 @@ TEST(CommandLine, SubRawAsksForAndPrintsTheExactBytes) {
   EXPECT_THAT(asked, HasSubstr(R"("data":"base64")"));
 }
 
+TEST(CommandLine, SubEndsWith1IfItHasMissedEvents) {
+  const FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.status = 404}; },
+                          [](FakeSocket& socket) {
+                            socket.read();
+                            socket.send(R"({"op":"subscribed","sid":1,"cursor":"e7.0","node":"n1"})");
+                            socket.send(R"({"op":"gap","sid":1,"missing":{"from_position":1,"to_position":1},)"
+                                        R"("detail":"gone","resume":"e7.1"})");
+                            socket.send(event(2, R"("id":null,"data":1)"));
+                            socket.read();
+                          });
+  const auto ran = run_cli({"sub", "demo/**", "--count", "1", "--server", broker.endpoint().text()});
+  EXPECT_EQ(ran.code, 1);
+  EXPECT_EQ(ran.out, "demo/hello 1 - 1\n");
+  EXPECT_THAT(ran.err, HasSubstr("gap"));
+}
+
+TEST(CommandLine, AFilterReadsAHeaderAsPublishingDoes) {
+  const FakeBroker broker([](const FakeRequest&) { return FakeAnswer{.body = R"({"events":[],"up_to_date":true})"}; });
+  const auto get = [&broker](const std::string& header) {
+    return run_cli({"get", "t", "--header", header, "--server", broker.endpoint().text()});
+  };
+  for (const char* header : {"status:failed", "status:  failed", "Weir-H-status: failed"}) {
+    EXPECT_EQ(get(header).code, 0) << header;
+    EXPECT_THAT(broker.requests().back().target, testing::EndsWith("&header=status%3Afailed")) << header;
+  }
+  const auto source = get("CE-Source: shop");
+  EXPECT_EQ(source.code, 2);
+  EXPECT_THAT(source.err, HasSubstr("--source"));
+}
+
+TEST(CommandLine, AUsageErrorPassesNoEscapeSequenceToTheTerminal) {
+  const std::string typed = "x\x1b[2J";
+  const std::vector<std::vector<std::string>> slips = {
+      {typed}, {"get", "t", "--order", typed}, {"topic", "ls", typed}, {"get", "t", "--" + typed}, {"get", "t", typed}};
+  for (const auto& words : slips) {
+    const auto ran = run_cli(words);
+    EXPECT_EQ(ran.code, 2) << ran.err;
+    EXPECT_FALSE(ran.err.contains('\x1b')) << ran.err;
+  }
+}
+
 TEST(CommandLine, GetFindsExactlyTheOffset) {
   FakeBroker broker([](const FakeRequest& request) {
     if (request.accept == "application/octet-stream") {

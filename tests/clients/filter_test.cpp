@@ -25,8 +25,14 @@ TEST(EventFilter, TheKeyOfAPageIsOneOfItsKeys) {
   EXPECT_THAT(broker.requests().at(0).target, ::testing::EndsWith("&key=a&key=b&header=s%3A"));
 }
 
-TEST(EventFilter, AKeyThatIsNotUtf8IsRefusedBeforeASubscriptionConnects) {
-  Subscription subscription({.servers = {test::nobody()}}, {.pattern = "t", .from = "", .filter = {.keys = {"\xFF"}}});
+TEST(EventFilter, AKeyThatIsNotUtf8IsBase64InAFrame) {
+  EXPECT_EQ(filter_members({.keys = {"a", "\xFF"}, .sources = {"s"}}).value(),
+            R"(,"key":"a","key_base64":"/w==","source":"s")");
+}
+
+TEST(EventFilter, ASourceThatIsNotUtf8IsRefusedBeforeASubscriptionConnects) {
+  Subscription subscription({.servers = {test::nobody()}},
+                            {.pattern = "t", .from = "", .filter = {.sources = {"\xFF"}}});
   EXPECT_EQ(subscription.next(std::chrono::seconds(5)).error().code, errc::bad_argument);
 }
 

@@ -35,13 +35,48 @@ TEST(CliEventRm, PrintsTheCountAndSendsADryRunAsOne) {
   };
   EXPECT_EQ(rm({"0", "--partition", "2"}).out, "t: removed 1 event\n");
   EXPECT_EQ(rm({"--key", "k", "--dry-run"}).out, "t: would remove 1 event\n");
-  EXPECT_EQ(rm({"010", "--dry-run", "-o", "json"}).out, "{\"topic\":\"t\",\"removed\":1,\"dry_run\":true}\n");
-  const std::vector<std::vector<std::string>> misused = {
-      {}, {"1", "--key", "k"}, {"--key", ""}, {"--key", "k", "--partition", "1"}, {""}, {"-1"}, {"1", "2"}};
+  EXPECT_EQ(rm({"010", "--dry-run", "-o", "json"}).out,
+            "{\"topic\":\"t\",\"removed\":1,\"copies\":0,\"dry_run\":true}\n");
+  EXPECT_EQ(rm({"3:4"}).code, 0);
+  const std::vector<std::vector<std::string>> misused = {{},
+                                                         {"1", "--key", "k"},
+                                                         {"--key", ""},
+                                                         {"--key", "k", "--partition", "1"},
+                                                         {""},
+                                                         {"-1"},
+                                                         {"1", "2"},
+                                                         {"1:0", "--partition", "2"},
+                                                         {"1", "--source", "s"},
+                                                         {"--key-base64", "?"}};
   for (const auto& words : misused) { EXPECT_EQ(rm(words).code, 2) << ::testing::PrintToString(words); }
-  EXPECT_THAT(request_lines(broker), ::testing::ElementsAre("DELETE /v1/events/t?offset=0&partition=2",
-                                                            "DELETE /v1/events/t?key=k&dry_run=true",
-                                                            "DELETE /v1/events/t?offset=10&dry_run=true"));
+  EXPECT_THAT(
+      request_lines(broker),
+      ::testing::ElementsAre("DELETE /v1/events/t?offset=0&partition=2", "DELETE /v1/events/t?key=k&dry_run=true",
+                             "DELETE /v1/events/t?offset=10&dry_run=true", "DELETE /v1/events/t?offset=4&partition=3"));
+}
+
+TEST(CliEventRm, RemovesAllButCurrentValuesAndSaysWhatFreesThose) {
+  const test::FakeBroker broker(responses_in_turn(
+      {{.status = 409, .body = R"({"type":"urn:weir:problem:conflict","status":409,"reason":"latest-of-key"})"},
+       {.body =
+            R"({"removed":2,"copies":1,"current":[{"topic":"a/1","key":"k 1"},{"topic":"a/2","key_base64":"AMg="}]})"}}));
+  const test::Ran ran = test::run_cli_at(broker.endpoint(), "event", {"rm", "a/*", "--source", "s"});
+  EXPECT_EQ(ran.code, 1);
+  EXPECT_EQ(ran.out, "a/*: removed 2 events and 1 copy\n");
+  EXPECT_THAT(ran.err, ::testing::HasSubstr("  weir key rm a/1 'k 1'\n  weir key rm a/2 --base64 'AMg='\n"));
+  EXPECT_THAT(request_lines(broker).back(), ::testing::EndsWith("?source=s&keep_current=true"));
+}
+
+TEST(CliEventRm, WarnsOnlyOfInvisibleCharactersIfItFindsNothing) {
+  const test::FakeBroker broker(responses_in_turn({{.body = R"({"topic":"t","removed":0})"}}));
+  const auto warning_for = [&broker](const std::string& key) {
+    return test::run_cli_at(broker.endpoint(), "event", {"rm", "t", "--key", key}).err;
+  };
+  EXPECT_EQ(warning_for("Zoë Ann"), "");
+  EXPECT_THAT(warning_for("ann\r"), ::testing::HasSubstr(R"("ann\r")"));
+  EXPECT_THAT(warning_for("\xEF\xBB\xBF"
+                          "ann"),
+              ::testing::HasSubstr("{feff}ann"));
 }
 
 TEST(CliEventRm, AnErrorAfterSomeEventsSaysHowManyAreGone) {
