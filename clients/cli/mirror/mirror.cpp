@@ -47,12 +47,15 @@ void print_progress(const MirrorProgress& progress, Format format) {
   const std::string duplicates = std::to_string(progress.duplicates);
   const std::string lag_ms = std::to_string(progress.lag.count());
   const std::string held = std::to_string(progress.held.value_or(0));
+  const std::string skipped = std::to_string(progress.skipped.value_or(0));
   if (format == Format::table) {
-    print_data(copied + " copied, " + duplicates + " duplicates, " + (progress.held ? held + " held, " : "") + "lag " +
-               lag_ms + " ms, cursor " + (progress.cursor.empty() ? "-" : escape(progress.cursor)) + "\n");
+    print_data(copied + " copied, " + duplicates + " duplicates, " + (progress.held ? held + " held, " : "") +
+               (progress.skipped ? skipped + " skipped for later events of their keys, " : "") + "lag " + lag_ms +
+               " ms, cursor " + (progress.cursor.empty() ? "-" : escape(progress.cursor)) + "\n");
   } else {
     print_data(R"({"copied":)" + copied + R"(,"duplicates":)" + duplicates +
-               (progress.held ? R"(,"held":)" + held : "") + R"(,"lag_ms":)" + lag_ms + R"(,"cursor":)" +
+               (progress.held ? R"(,"held":)" + held : "") + (progress.skipped ? R"(,"skipped":)" + skipped : "") +
+               R"(,"lag_ms":)" + lag_ms + R"(,"cursor":)" +
                (progress.cursor.empty() ? "null" : client::json_quoted(progress.cursor)) + "}\n");
   }
   static_cast<void>(std::fflush(stdout));
@@ -91,10 +94,14 @@ ExitCode run_promotion(const MirrorOptions& options, const Invocation& invocatio
   const std::string released = std::to_string(promotion->released);
   const std::string duplicates = std::to_string(promotion->duplicates);
   const std::string refused = std::to_string(promotion->refused);
-  print_data(invocation.output() == Format::table ? "promoted: " + released + " delayed events released, " +
-                                                        duplicates + " duplicates, " + refused + " refused\n"
-                                                  : R"({"released":)" + released + R"(,"duplicates":)" + duplicates +
-                                                        R"(,"refused":)" + refused + "}\n");
+  const std::string renewed = promotion->renewed == 0 ? "" : std::to_string(promotion->renewed);
+  if (invocation.output() == Format::table) {
+    print_data("promoted: " + released + " delayed events released, " + duplicates + " duplicates, " + refused +
+               " refused" + (renewed.empty() ? "" : ", " + renewed + " keys renewed") + "\n");
+  } else {
+    print_data(R"({"released":)" + released + R"(,"duplicates":)" + duplicates + R"(,"refused":)" + refused +
+               (renewed.empty() ? "" : R"(,"renewed":)" + renewed) + "}\n");
+  }
   return promotion->refused == 0 ? ExitCode::ok : ExitCode::refused;
 }
 
@@ -127,19 +134,25 @@ void add_mirror(CLI::App& root, Invocation& invocation, MirrorOptions& options) 
   verb->add_flag("--skip-gaps", rules.skips_gaps, "Continue if the source has removed events that were not copied");
   auto* standby =
       verb->add_flag("--standby", rules.is_standby, "Also copy settings and partitions, and hold delayed events");
-  verb->add_flag("--removals", rules.copies_removals, "With --standby: also remove the topics that the source removes")
+  verb->add_flag("--removals", rules.copies_removals,
+                 "With --standby: also remove the topics and events that the source removes")
       ->needs(standby);
-  verb->add_flag("--once", rules.runs_once, "Copy what the source has now, then exit");
+  auto* once = verb->add_flag("--once", rules.runs_once, "Copy what the source has now, then exit");
+  verb->add_flag("--restore", rules.restores,
+                 "With --once: also store events that the target has removed, unless their keys have later events")
+      ->needs(once)
+      ->excludes(standby);
   add_time_option(*verb, "--report-every", options.report_every_s, "How often to print the progress and the lag");
   add_time_option(*verb, "--timeout", invocation.timeout_s, "How long to keep trying at the start, and with --once");
   verb->add_option("-o,--output", invocation.format, "Output format")
       ->transform(values::word, "", "")
       ->check(CLI::IsMember({"table", "json", "ndjson"}))
       ->capture_default_str();
-  auto* promote = verb->add_flag("--promote", options.promotes,
-                                 "End the standby at --to, and release its delayed events; needs no source");
+  auto* promote =
+      verb->add_flag("--promote", options.promotes,
+                     "End the standby at --to, release its delayed events and start each ttl again; needs no source");
   for (const char* other : {"PATTERN", "--from", "--from-ca", "--from-token-file", "--start", "--skip-gaps",
-                            "--standby", "--removals", "--once", "--report-every"}) {
+                            "--standby", "--removals", "--once", "--restore", "--report-every"}) {
     promote->excludes(verb->get_option(other));
   }
   verb->footer("Its progress is stored at the target, in the topic weir/mirrors/NAME. Run it again to resume.");

@@ -29,13 +29,23 @@ std::string random_writer() {
   return std::to_string(std::uniform_int_distribution<std::uint64_t>()(random));
 }
 
+std::string step_text(const MirrorBatch::Step& step) {
+  return "offset " + offset_text(step.partition, step.offset) + " of " + step.topic + " (cursor " + step.cursor + ")";
+}
+
+IfKnown if_known_of(const MirrorBatch::Step& step) {
+  if (step.id_use == MirrorBatch::IdUse::unchecked) { return IfKnown::report; }
+  return step.id_use == MirrorBatch::IdUse::again ? IfKnown::store : IfKnown::skip;
+}
+
 client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error) {
   if (step.copy.empty() || error.needs_token()) { return error; }
-  error.text = "offset " + offset_text(step.partition, step.offset) + " of " + step.topic + " (cursor " + step.cursor +
-               ") was refused: " + error.text;
-  if (has_problem(error, "id-reuse")) {
-    error.text += "; if the source reuses ids, turn deduplication off for this topic at the target";
+  error.text = step_text(step) + " was refused: " + error.text;
+  if (has_problem(error, "id-reuse")) { error.text += "; another writer has stored this id at the target"; }
+  if (error.is_forbidden() && step.id_use == MirrorBatch::IdUse::again) {
+    error.text += "; the target knows its id, and to store it anyway the token needs topic:" + step.topic;
   }
+  if (error.problem && error.problem->unknown_name == "if_known") { error.text += "; upgrade the target's brokers"; }
   if (error.is_topic_closed()) { error.text += "; remove the topic at the target, or let it expire there"; }
   return error;
 }
@@ -67,15 +77,32 @@ client::Result<void> MirrorCopier::run() {
   if (auto opened = open(); !opened) { return opened; }
   while (true) {
     MirrorBatch batch = source_.next(target_.epoch());
+    if (rules_.restores) {
+      const auto skipped = known_ids_.skip_replaced(batch.steps);
+      if (!skipped) { return from_cluster("target", skipped.error()); }
+      skipped_ += *skipped;
+    }
     const auto copied = standby_ ? copy_to_standby(batch) : copy_batch(batch);
     if (!copied) { return std::unexpected(copied.error()); }
     if (*copied == Copied::resumed) { continue; }
     if (batch.stop) { return from_cluster("source", explained_stop(*std::move(batch.stop), rules_, target_)); }
-    if (batch.is_last) {
-      complete_until_ = std::chrono::system_clock::now();
-      return {};
-    }
+    if (auto finished = finish_removals(batch); !finished) { return finished; }
+    if (batch.is_last) { break; }
   }
+  complete_until_ = std::chrono::system_clock::now();
+  if (!copies_.has_reported()) { return {}; }
+  return client::failure(client::errc::refused,
+                         "target: it may keep events that the source has removed; remove them there");
+}
+
+client::Result<void> MirrorCopier::finish_removals(const MirrorBatch& batch) {
+  if (!batch.missed_removals.empty()) { copies_.report(batch.missed_removals); }
+  while (standby_ && (batch.has_caught_up || batch.is_last)) {
+    auto removed = copies_.remove_deferred();
+    if (removed) { break; }
+    if (auto named = from_cluster("target", std::move(removed.error())); !wait_out(named.error())) { return named; }
+  }
+  return {};
 }
 
 client::Result<MirrorCopier::Copied> MirrorCopier::copy_batch(MirrorBatch& batch) {
@@ -130,6 +157,7 @@ MirrorProgress MirrorCopier::progress() const {
           .copied = last.copied,
           .duplicates = duplicates_,
           .held = standby_ ? std::optional(standby_->held()) : std::nullopt,
+          .skipped = rules_.restores ? std::optional(skipped_) : std::nullopt,
           .lag = std::max(lag, std::chrono::milliseconds(0))};
 }
 
@@ -143,7 +171,10 @@ client::Result<void> MirrorCopier::open() {
     return client::failure(client::errc::bad_argument, "--from and --to name the same cluster");
   }
   if (auto found = seek_to_checkpoint(); !found) { return from_cluster("target", std::move(found.error())); }
-  if (target_.checkpoint()) {
+  if (!target_.checkpoint()) {
+    began_at_ = target_.end_position();
+    overlap_to_ = began_at_ == 0 ? 0 : source_.end_position();
+  } else {
     // Its topic may be older than the setting.
     if (auto kept = exempt_from_expiry(target_.client(), target_.topic()); !kept) {
       return from_cluster("target", std::move(kept.error()));
@@ -164,6 +195,7 @@ client::Result<void> MirrorCopier::open_standby() {
     const auto topics = topics_within(target_.client(), rules_.pattern);
     if (!topics) { return from_cluster("target", topics.error()); }
     overlap_to_ = topics->empty() ? 0 : source_.end_position();
+    copies_.resume({.unmarked_to = overlap_to_});
   }
   standby_.emplace(source_.client(), target_, rules_);
   if (const auto followed = follow_source(); !followed) { return std::unexpected(followed.error()); }
@@ -191,7 +223,11 @@ client::Result<void> MirrorCopier::seek_to_checkpoint() {
     return client::failure(client::errc::refused,
                            "the mirror '" + rules_.name + "' copies " + last->pattern + how_to_reset(target_));
   }
-  if (last) { overlap_to_ = last->overlap_to; }
+  if (last) {
+    overlap_to_ = last->overlap_to;
+    began_at_ = last->began_at;
+    copies_.resume(last->copies);
+  }
   if (standby_) { standby_->forget(); }
   source_.seek(last && !last->cursor.empty() ? "after:" + last->cursor : rules_.start);
   return {};
@@ -200,9 +236,14 @@ client::Result<void> MirrorCopier::seek_to_checkpoint() {
 /// Halving the requests finds the event that the target refuses, and fits them to lower limits or a slow link.
 client::Result<MirrorCopier::Copied> MirrorCopier::copy(Steps steps) {
   while (!steps.empty()) {
-    const Steps part = steps.first(std::min({window_, steps.size(), kMirrorRequestStepsMax}));
+    if (auto prepared = prepare(steps.front()); !prepared) {
+      if (auto named = from_cluster("target", std::move(prepared.error())); !wait_out(named.error())) { return named; }
+      continue;
+    }
+    const Steps part = next_part(steps);
     auto stored = store(part);
     on_progress_(progress());
+    if (stored == false) { continue; }
     if (stored) {
       steps = steps.subspan(part.size());
       window_ = std::max(window_, 2 * part.size());
@@ -227,6 +268,31 @@ client::Result<MirrorCopier::Copied> MirrorCopier::copy(Steps steps) {
   return Copied::all;
 }
 
+client::Result<void> MirrorCopier::prepare(MirrorBatch::Step& step) {
+  if (step.id_use == MirrorBatch::IdUse::duplicate_of_gone && rules_.runs_once) {
+    return client::failure(client::errc::refused, "it knows the id of " + step_text(step) +
+                                                      ", but no longer has that event; --restore stores it again");
+  }
+  if (step.retracted.positions.empty()) { return {}; }
+  auto removed = copies_.remove(step);
+  if (removed) { step.retracted = {}; }
+  return removed;
+}
+
+MirrorCopier::Steps MirrorCopier::next_part(Steps steps) const {
+  steps = steps.first(std::min({window_, steps.size(), kMirrorRequestStepsMax}));
+  std::optional<IfKnown> terms;
+  std::size_t count = 0;
+  for (const MirrorBatch::Step& step : steps) {
+    const bool stops = step.id_use == MirrorBatch::IdUse::duplicate_of_gone && rules_.runs_once;
+    if (stops || !step.retracted.positions.empty()) { break; }
+    if (!step.copy.empty() && terms && terms != if_known_of(step)) { break; }
+    if (!step.copy.empty()) { terms = if_known_of(step); }
+    ++count;
+  }
+  return steps.first(count);
+}
+
 client::Result<void> MirrorCopier::handle_refusal(MirrorBatch::Step& step, client::Error error) {
   const bool is_of_topic = error.is_topic_closed() || has_problem(error, "conflict") || has_status(error, 404);
   if (standby_ && !step.copy.empty() && is_of_topic && remedies_ < kRemediesMax) {
@@ -238,36 +304,61 @@ client::Result<void> MirrorCopier::handle_refusal(MirrorBatch::Step& step, clien
   return from_cluster("target", refusal_of_step(step, std::move(error)));
 }
 
-client::Result<void> MirrorCopier::store(Steps steps) {
+client::Result<bool> MirrorCopier::store(Steps steps) {
   const auto note_time = [this](const MirrorBatch::Step& step) {
     if (step.time_ms) {
       complete_until_ = std::chrono::system_clock::time_point(std::chrono::milliseconds(*step.time_ms));
     }
   };
+  if (target_.copied_position() >= overlap_to_) { overlap_to_ = 0; }
+  MirrorCheckpoint next{.pattern = rules_.pattern,
+                        .cursor = steps.back().cursor.empty() ? progress().cursor : steps.back().cursor,
+                        .copied = progress().copied,
+                        .writer = writer_,
+                        .role = role(),
+                        .overlap_to = overlap_to_,
+                        .began_at = standby_ ? 0 : began_at_};
   std::vector<std::string_view> events;
-  std::uint64_t copied = progress().copied;
+  IfKnown if_known = IfKnown::skip;
+  std::uint64_t left_out = 0;
   for (const MirrorBatch::Step& step : steps) {
-    copied += step.copy.empty() ? 0 : 1;
+    if (step.id_use == MirrorBatch::IdUse::copied) {
+      ++left_out;
+      continue;
+    }
     if (!step.copy.empty()) { events.emplace_back(step.copy); }
     if (!step.held.empty()) { events.emplace_back(step.held); }
+    if (step.copy.empty()) { continue; }
+    const bool is_gone = step.id_use == MirrorBatch::IdUse::duplicate_of_gone;
+    next.copied += is_gone ? 0 : 1;
+    next.duplicates += is_gone || step.id_use == MirrorBatch::IdUse::duplicate ? 1 : 0;
+    if (is_gone && !std::exchange(has_named_gone_, true)) {
+      say("target: skipping events whose ids it knows, although it no longer has them, from " +
+          escape(step_text(step)));
+    }
+    if (standby_) {
+      copies_.note(step);
+    } else if (step.has_id) {
+      if_known = if_known_of(step);
+    }
   }
-  const std::string cursor = steps.back().cursor.empty() ? progress().cursor : steps.back().cursor;
+  next.copied += left_out;
+  next.copies = copies_.notes();
   note_time(steps.front());
-  if (target_.copied_position() >= overlap_to_) { overlap_to_ = 0; }
-  const auto duplicates = target_.store(events, {.pattern = rules_.pattern,
-                                                 .cursor = cursor,
-                                                 .copied = copied,
-                                                 .writer = writer_,
-                                                 .role = role(),
-                                                 .overlap_to = overlap_to_});
-  if (!duplicates) { return std::unexpected(duplicates.error()); }
+  const auto stored = target_.store(events, next, if_known);
+  if (!stored) { return std::unexpected(stored.error()); }
+  if (!stored->known.empty()) {
+    auto decided = known_ids_.decide(steps, stored->known, next);
+    if (!decided) { return std::unexpected(std::move(decided.error())); }
+    return false;
+  }
   note_time(steps.back());
-  duplicates_ += *duplicates;
+  duplicates_ += stored->duplicates + left_out;
   remedies_ = 0;
   is_only_writer_ = true;
   refresh_due_ = client::Clock::now() + kCheckpointRefresh;
   note_resumed();
-  return {};
+  return true;
 }
 
 /// The checkpoint may be this process's own, if a response was lost. Of the batches that killed processes left in
@@ -278,7 +369,7 @@ client::Result<void> MirrorCopier::resume_after_conflict() {
     if (!wait_out(from_cluster("target", loaded.error()).error())) { return loaded; }
   }
   const auto& last = target_.checkpoint();
-  if (!last) { return client::failure(client::errc::refused, "the checkpoints in " + target_.topic() + " are gone"); }
+  if (!last) { return std::unexpected(target_.refusal_of_lost_checkpoints()); }
   const bool was_restored = target_.epoch() != epoch_before;
   if (std::exchange(is_only_writer_, true) && last->writer != writer_ && !was_restored &&
       last->role != MirrorRole::promoted) {

@@ -10,6 +10,8 @@
 #include <span>
 #include <string>
 
+#include "clients/cli/mirror/mirror_copies.hpp"
+#include "clients/cli/mirror/mirror_known_ids.hpp"
 #include "clients/cli/mirror/mirror_source.hpp"
 #include "clients/cli/mirror/mirror_standby.hpp"
 #include "clients/cli/mirror/mirror_target.hpp"
@@ -18,9 +20,10 @@ namespace weir::cli {
 
 struct MirrorProgress {
   std::string cursor;
-  std::uint64_t copied = 0;              ///< since the mirror's first start
-  std::uint64_t duplicates = 0;          ///< events whose ids the target already had, since this process started
-  std::optional<std::size_t> held = {};  ///< delayed events; only of a standby
+  std::uint64_t copied = 0;                   ///< since the mirror's first start
+  std::uint64_t duplicates = 0;               ///< events whose ids the target already had, since this process started
+  std::optional<std::size_t> held = {};       ///< delayed events; only of a standby
+  std::optional<std::uint64_t> skipped = {};  ///< events whose keys have a later one; only of a restore
   /// The age of the oldest event that may be missing at the target.
   std::chrono::milliseconds lag{0};
 };
@@ -51,7 +54,13 @@ class MirrorCopier {
   [[nodiscard]] client::Result<Copied> copy_to_standby(MirrorBatch& batch);
   [[nodiscard]] client::Result<Copied> follow_source();
   [[nodiscard]] client::Result<Copied> copy(Steps steps);
-  [[nodiscard]] client::Result<void> store(Steps steps);
+  /// Does what comes before the first step's request, if it has to.
+  [[nodiscard]] client::Result<void> prepare(MirrorBatch::Step& step);
+  /// The first steps that one request can store.
+  [[nodiscard]] Steps next_part(Steps steps) const;
+  /// False: the target has reported known ids, and the steps have changed.
+  [[nodiscard]] client::Result<bool> store(Steps steps);
+  [[nodiscard]] client::Result<void> finish_removals(const MirrorBatch& batch);
   /// Succeeds if the step should be tried again.
   [[nodiscard]] client::Result<void> handle_refusal(MirrorBatch::Step& step, client::Error error);
   [[nodiscard]] client::Result<void> resume_after_conflict();
@@ -62,6 +71,8 @@ class MirrorCopier {
   MirrorRules rules_;
   MirrorSource source_;
   MirrorTarget target_;
+  MirrorKnownIds known_ids_{target_, rules_};
+  MirrorCopies copies_{target_, rules_};
   std::optional<MirrorStandby> standby_;
   std::function<void(const MirrorProgress&)> on_progress_;
   std::string writer_;
@@ -70,7 +81,10 @@ class MirrorCopier {
   std::string failing_;            // the cluster that is being waited for
   std::size_t window_ = SIZE_MAX;  // steps in the next request: doubles with a success, halves with a failure
   std::uint64_t duplicates_ = 0;
-  std::uint64_t overlap_to_ = 0;                         // for the checkpoints
+  std::uint64_t overlap_to_ = 0;  // for the checkpoints
+  std::uint64_t began_at_ = 0;    // likewise
+  std::uint64_t skipped_ = 0;
+  bool has_named_gone_ = false;
   std::size_t remedies_ = 0;                             // for the step that the target refuses
   client::Deadline refresh_due_ = client::Clock::now();  // of a checkpoint without events
   std::chrono::system_clock::time_point complete_until_ = std::chrono::system_clock::now();

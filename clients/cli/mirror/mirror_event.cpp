@@ -35,14 +35,36 @@ std::string_view value_of(const JsonMembers& members, std::string_view name) {
   return found == members.end() ? std::string_view() : found->second;
 }
 
+void drop_member(JsonMembers& members, std::string_view name) {
+  std::erase_if(members, [name](const auto& member) { return member.first == name; });
+}
+
+void set_member(JsonMembers& members, std::string_view name, std::string_view json) {
+  drop_member(members, name);
+  members.emplace_back(name, json);
+}
+
+void keep_copied_members(JsonMembers& members) {
+  std::erase_if(members, [](const auto& member) { return std::ranges::count(kMembersNotCopied, member.first) > 0; });
+}
+
 }  // namespace
 
 std::string_view epoch_of_cursor(std::string_view cursor) {
   return cursor.substr(0, cursor.find('.'));
 }
 
+std::string origin_text(std::string_view epoch, std::uint64_t position) {
+  return std::string(epoch) + '.' + std::to_string(position);
+}
+
+std::string header_of(std::string_view event, std::string_view name) {
+  const auto value = client::json_member(client::json_member(event, "headers").value_or("{}"), name);
+  return client::json_string(value.value_or("")).value_or("");
+}
+
 std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, std::string_view target_epoch,
-                                          std::optional<std::uint32_t> partition) {
+                                          CopyKind kind, std::optional<std::uint32_t> partition) {
   JsonMembers members = values::json_members(event.json).value_or(JsonMembers{});
   JsonMembers headers = values::json_members(value_of(members, "headers")).value_or(JsonMembers{});
 
@@ -51,13 +73,17 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
   route.append(route.empty() ? "" : ",").append(epoch_of_cursor(event.cursor));
   const std::string route_json = client::json_quoted(route);
 
-  std::erase_if(headers, [](const auto& header) { return header.first == values::kMirrorRouteHeader; });
   const bool has_time = !event.created.empty() || !value_of(headers, values::kMirrorCreatedHeader).empty();
   if (!has_time) { headers.emplace_back(values::kMirrorCreatedHeader, value_of(members, "time")); }
-  headers.emplace_back(values::kMirrorRouteHeader, route_json);
+  set_member(headers, values::kMirrorRouteHeader, route_json);
+  const std::string origin_json = client::json_quoted(
+      origin_text(epoch_of_cursor(event.cursor), client::cursor_position(event.cursor).value_or(0)));
+  const std::string ttl_json = event.ttl ? '"' + std::to_string(event.ttl->count()) + "ms\"" : "";
+  if (kind == CopyKind::standby) { set_member(headers, values::kMirrorOriginHeader, origin_json); }
+  if (kind == CopyKind::standby && event.ttl) { set_member(headers, values::kMirrorTtlHeader, ttl_json); }
   const std::string headers_json = object_of(headers);
 
-  std::erase_if(members, [](const auto& member) { return std::ranges::count(kMembersNotCopied, member.first) > 0; });
+  keep_copied_members(members);
   members.emplace_back("headers", headers_json);
   const std::string partition_json = std::to_string(partition.value_or(0));
   if (partition) { members.emplace_back("to_partition", partition_json); }
@@ -66,7 +92,22 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
 
 std::string without_closing(std::string_view copy) {
   JsonMembers members = values::json_members(copy).value_or(JsonMembers{});
-  std::erase_if(members, [](const auto& member) { return member.first == "last"; });
+  drop_member(members, "last");
+  return object_of(members);
+}
+
+std::optional<std::string> with_ttl_renewed(const client::ReceivedEvent& copy) {
+  JsonMembers members = values::json_members(copy.json).value_or(JsonMembers{});
+  JsonMembers headers = values::json_members(value_of(members, "headers")).value_or(JsonMembers{});
+  const std::string_view ttl = value_of(headers, values::kMirrorTtlHeader);
+  if (ttl.empty() || copy.tombstone) { return std::nullopt; }
+  drop_member(headers, values::kMirrorTtlHeader);
+  drop_member(headers, values::kMirrorOriginHeader);
+  const std::string headers_json = object_of(headers);
+  keep_copied_members(members);
+  drop_member(members, "id");
+  members.emplace_back("headers", headers_json);
+  members.emplace_back("ttl", ttl);
   return object_of(members);
 }
 

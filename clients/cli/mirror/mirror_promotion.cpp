@@ -10,10 +10,12 @@
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
+#include "clients/cli/mirror/mirror_event.hpp"
 #include "clients/cli/mirror/mirror_held.hpp"
 #include "clients/cli/mirror/mirror_read.hpp"
 #include "clients/cli/mirror/mirror_target.hpp"
 #include "clients/cpp/json_slices.hpp"
+#include "clients/cpp/pages.hpp"
 
 namespace weir::cli {
 namespace {
@@ -37,6 +39,9 @@ class Promoter {
  private:
   using Events = std::map<HeldKey, std::string>;
 
+  /// Publishes the latest event of each key again, if it was copied with a `ttl`.
+  [[nodiscard]] client::Result<void> renew_keys(const std::string& pattern);
+  [[nodiscard]] client::Result<void> renew(std::span<const std::string_view> events);
   /// Takes the first events out of `sizes`, and reads them.
   [[nodiscard]] client::Result<Events> read_first(HeldTopic::Sizes& sizes);
   [[nodiscard]] client::Result<void> release(const Events& events);
@@ -58,12 +63,60 @@ client::Result<void> Promoter::run() {
   }
   // From here on, no mirror changes what is held.
   if (const auto fenced = store({}); !fenced) { return std::unexpected(fenced.error()); }
+  // Before any held event is delivered, which may be the next one of such a key.
+  const std::vector<std::string> with_ttl = target_.checkpoint().value_or(MirrorCheckpoint{}).copies.with_ttl;
+  for (const std::string& pattern : with_ttl) {
+    if (auto renewed = renew_keys(pattern); !renewed) { return renewed; }
+  }
   auto sizes = held_.load(target_.client());
   if (!sizes) { return std::unexpected(std::move(sizes.error())); }
   while (!sizes->empty()) {
     const auto events = read_first(*sizes);
     if (!events) { return std::unexpected(events.error()); }
     if (auto released = release(*events); !released) { return released; }
+  }
+  return {};
+}
+
+client::Result<void> Promoter::renew_keys(const std::string& pattern) {
+  client::PageOptions options{.from = "state", .linearizable = true, .payload = client::Payload::exact};
+  while (true) {
+    const auto page = client::read(target_.client(), pattern, options);
+    if (!page) {
+      // That must not hold back the delayed events.
+      say("the keys of " + escape(pattern) + " do not expire until this is run again: " + escape(page.error().text));
+      ++totals_.refused;
+      return {};
+    }
+    std::vector<std::string> events;
+    for (const client::ReceivedEvent& copy : page->events) {
+      if (auto event = with_ttl_renewed(copy)) { events.push_back(*std::move(event)); }
+    }
+    auto renewed = renew(std::vector<std::string_view>(events.begin(), events.end()));
+    if (!renewed || page->is_last) { return renewed; }
+    options.from = page->next;
+  }
+}
+
+client::Result<void> Promoter::renew(std::span<const std::string_view> events) {
+  for (std::size_t count = events.size(); !events.empty(); count = std::min(count, events.size())) {
+    const auto stored = store(events.first(count));
+    if (!stored && (is_transient(stored.error()) || has_problem(stored.error(), "expectation-failed"))) {
+      return std::unexpected(stored.error());
+    }
+    if (!stored && count > 1) {
+      count /= 2;
+      continue;
+    }
+    if (stored) {
+      totals_.renewed += count;
+    } else if (!stored.error().is_topic_closed()) {  // where no key expires
+      say("a key of " + escape(client::json_member(events.front(), "topic").value_or("")) +
+          " does not expire: " + escape(stored.error().text));
+      ++totals_.refused;
+    }
+    events = events.subspan(count);
+    count *= 2;
   }
   return {};
 }
@@ -117,7 +170,10 @@ client::Result<void> Promoter::release(const Events& events) {
 client::Result<std::uint64_t> Promoter::store(std::span<const std::string_view> elements) {
   MirrorCheckpoint next = target_.checkpoint().value_or(MirrorCheckpoint{});
   next.role = MirrorRole::promoted;
-  return target_.store(elements, std::move(next));
+  next.duplicates = 0;
+  const auto stored = target_.store(elements, std::move(next));
+  if (!stored) { return std::unexpected(stored.error()); }
+  return stored->duplicates;
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
-// Promotes a standby: stops its mirror for good, and schedules the delayed events that the target holds. Each batch
+// Promotes a standby: stops its mirror for good, starts each `ttl` again, and schedules the delayed events that the
+// target holds. Each batch
 // drops from the held topic what it schedules, and expects the mirror's last checkpoint. So each event is scheduled
 // exactly once, however often this is killed or run. One thread; starts none.
 #pragma once
@@ -14,7 +15,8 @@ namespace weir::cli {
 struct Promotion {
   std::uint64_t released = 0;
   std::uint64_t duplicates = 0;  ///< of those: the target already had their ids
-  std::uint64_t refused = 0;     ///< they stay held, and each was reported on stderr
+  std::uint64_t renewed = 0;     ///< keys whose `ttl` has started again
+  std::uint64_t refused = 0;     ///< held events and keys; each was reported on stderr
 };
 
 [[nodiscard]] client::Result<Promotion> promote_standby(client::ClientOptions target, std::string_view name);

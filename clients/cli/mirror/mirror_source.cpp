@@ -11,6 +11,7 @@
 #include "clients/cli/mirror/mirror_target.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/mirror_headers.hpp"
 #include "values/time.hpp"
 
 namespace weir::cli {
@@ -50,17 +51,18 @@ client::Result<std::string> MirrorSource::open() {
 
 void MirrorSource::seek(std::string from) {
   from_ = std::move(from);
-  // It begins with the member that served the last linearizable read.
-  client::ClientOptions options = client_.options();
-  options.servers = client_.members().all();
-  std::ranges::rotate(options.servers, std::ranges::find(options.servers, client_.members().current()));
-  const std::chrono::milliseconds patience = rules_.runs_once ? options.deadline : kMirrorPatience;
-  subscription_.emplace(std::move(options), client::SubscribeOptions{.pattern = rules_.pattern,
-                                                                     .from = from_,
-                                                                     .payload = client::Payload::exact,
-                                                                     .connect_for = patience,
-                                                                     .reconnect_for = patience,
-                                                                     .ends_with_topic = false});
+  const std::chrono::milliseconds patience = rules_.runs_once ? client_.options().deadline : kMirrorPatience;
+  client::SubscribeOptions wanted{.pattern = rules_.pattern,
+                                  .from = from_,
+                                  .payload = client::Payload::exact,
+                                  .connect_for = patience,
+                                  .reconnect_for = patience,
+                                  .ends_with_topic = false};
+  if (rules_.copies_removals) {
+    wanted.on_retracted = [this](const client::Retracted& retracted) { retracted_.push_back(retracted); };
+  }
+  // It begins with the member that served the last linearizable read, and keeps to its cluster.
+  subscription_.emplace(client_, std::move(wanted));
   is_caught_up_ = false;
 }
 
@@ -68,6 +70,7 @@ MirrorBatch MirrorSource::next(std::string_view target_epoch) {
   MirrorBatch batch;
   while (!batch.stop && !batch.is_last && batch.steps.size() < kMirrorStepsMax && batch.bytes < kMirrorBytesMax) {
     auto notice = subscription_->next(batch.steps.empty() ? kMirrorWait : std::chrono::milliseconds(0));
+    add_retractions(batch);
     if (!notice) {
       batch.stop = std::move(notice.error());
     } else if (!*notice) {
@@ -79,6 +82,7 @@ MirrorBatch MirrorSource::next(std::string_view target_epoch) {
       add_gap(*gap, batch);
     } else if (const auto* end = std::get_if<client::CaughtUp>(&**notice)) {
       is_caught_up_ = true;
+      batch.has_caught_up = true;
       // A start in the future has no cursor yet.
       if (!end->cursor.empty()) { add_step({.cursor = end->cursor}, batch); }
     } else if (const auto* lost = std::get_if<client::Lost>(&**notice)) {
@@ -117,14 +121,22 @@ void MirrorSource::add_event(const client::ReceivedEvent& event, std::string_vie
   if (!event.topic.starts_with(kCheckpointPrefix)) {
     const auto kept = kept_partitions_.find(event.topic);
     const bool is_placed = rules_.is_standby || (kept != kept_partitions_.end() && event.partition < kept->second);
-    step.copy =
-        mirrored_event(event, target_epoch, is_placed ? std::optional(event.partition) : std::nullopt).value_or("");
+    const CopyKind kind = rules_.is_standby ? CopyKind::standby : CopyKind::plain;
+    step.copy = mirrored_event(event, target_epoch, kind, is_placed ? std::optional(event.partition) : std::nullopt)
+                    .value_or("");
+    step.has_id = event.id.has_value();
+    step.has_ttl = rules_.is_standby && !header_of(step.copy, values::kMirrorTtlHeader).empty();
     batch.needs_checkpoint = true;
   }
   add_step(std::move(step), batch);
 }
 
 void MirrorSource::add_gap(const client::Gap& gap, MirrorBatch& batch) const {
+  if (gap.cause == "removals") {
+    batch.missed_removals = gap.detail;
+    batch.needs_checkpoint = true;
+    return add_step({.cursor = subscription_->cursor()}, batch);
+  }
   if (!rules_.skips_gaps && !rules_.is_standby) {
     batch.stop = refusal_of_gap(gap.detail);
     return;
@@ -134,8 +146,18 @@ void MirrorSource::add_gap(const client::Gap& gap, MirrorBatch& batch) const {
   add_step({.cursor = subscription_->cursor(), .gap = rules_.skips_gaps ? "" : gap.detail}, batch);
 }
 
+void MirrorSource::add_retractions(MirrorBatch& batch) {
+  for (const client::Retracted& retracted : std::exchange(retracted_, {})) {
+    if (retracted.topic.starts_with(kCheckpointPrefix)) { continue; }
+    batch.needs_checkpoint = true;
+    add_step({.cursor = retracted.cursor, .retracted = retracted}, batch);
+  }
+}
+
 void MirrorSource::add_step(MirrorBatch::Step step, MirrorBatch& batch) const {
-  batch.is_last = rules_.runs_once && client::cursor_position(step.cursor) >= end_position_;
+  // Removals may follow the last event.
+  const bool awaits_removals = rules_.copies_removals && !batch.has_caught_up;
+  batch.is_last = rules_.runs_once && client::cursor_position(step.cursor) >= end_position_ + (awaits_removals ? 1 : 0);
   batch.bytes += step.copy.size();
   batch.steps.push_back(std::move(step));
 }

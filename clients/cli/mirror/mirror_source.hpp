@@ -23,11 +23,21 @@ struct MirrorRules {
   bool skips_gaps = false;
   bool is_standby = false;
   bool copies_removals = false;  ///< only a standby
+  bool restores = false;         ///< it stores events whose ids have outlived them at the target
   bool runs_once = false;        ///< it ends when it has copied what the source had at its start
 };
 
 struct MirrorBatch {
-  /// An event, other progress of the source's cursor, or a change of what a standby holds.
+  /// What the target knows of an event's id (MirrorKnownIds).
+  enum class IdUse : std::uint8_t {
+    unchecked = 1,
+    fresh = 2,
+    duplicate = 3,
+    duplicate_of_gone = 4,
+    again = 5,   ///< the event is stored all the same
+    copied = 6,  ///< the target has it, but would compare it with an earlier event of that id
+  };
+  /// An event, a removal of events, other progress of the source's cursor, or a change of what a standby holds.
   struct Step {
     std::string cursor = {};  ///< empty: it stays where it is
     std::string copy = {};    ///< the event for the target; empty: there is nothing to publish
@@ -37,6 +47,10 @@ struct MirrorBatch {
     std::uint64_t offset = 0;
     std::optional<std::uint64_t> time_ms = {};
     std::string gap = {};  ///< what the source has removed before this step, if a standby has yet to judge that
+    IdUse id_use = IdUse::unchecked;
+    bool has_id = false;
+    bool has_ttl = false;
+    client::Retracted retracted = {};  ///< without positions: none
   };
   std::vector<Step> steps;
   std::size_t bytes = 0;
@@ -45,6 +59,10 @@ struct MirrorBatch {
   bool needs_checkpoint = false;
   /// It is empty, and a linearizable read has confirmed that nothing is left to copy.
   bool is_idle = false;
+  /// The source had nothing more at some moment in it.
+  bool has_caught_up = false;
+  /// Not empty: the records of some removals were gone before the mirror read them.
+  std::string missed_removals;
   /// With MirrorRules::runs_once: nothing follows.
   bool is_last = false;
   /// Why the mirror must stop after these steps.
@@ -77,6 +95,7 @@ class MirrorSource {
   void confirm_idle(MirrorBatch& batch);
   void add_event(const client::ReceivedEvent& event, std::string_view target_epoch, MirrorBatch& batch) const;
   void add_gap(const client::Gap& gap, MirrorBatch& batch) const;
+  void add_retractions(MirrorBatch& batch);
   void add_step(MirrorBatch::Step step, MirrorBatch& batch) const;
 
   client::Client client_;
@@ -84,7 +103,8 @@ class MirrorSource {
   PartitionCounts kept_partitions_;
   std::string from_;
   std::optional<client::Subscription> subscription_;
-  std::uint64_t end_position_ = 0;  // as of open()
+  std::vector<client::Retracted> retracted_;  // since the last notice
+  std::uint64_t end_position_ = 0;            // as of open()
   bool is_caught_up_ = false;
 };
 

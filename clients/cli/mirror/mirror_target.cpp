@@ -1,7 +1,6 @@
 #include "clients/cli/mirror/mirror_target.hpp"
 
 #include <boost/json/object.hpp>
-#include <boost/json/serialize.hpp>
 #include <utility>
 
 #include "clients/cli/base/invocation.hpp"
@@ -13,6 +12,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
+#include "values/mirror_headers.hpp"
 
 namespace weir::cli {
 namespace {
@@ -23,31 +23,16 @@ constexpr const char* kCheckpointsKept = "1000000";
 /// The token may be replaced while the mirror runs.
 constexpr std::chrono::minutes kCopiesPause{1};
 
-std::string encode_checkpoint(const MirrorCheckpoint& checkpoint) {
-  boost::json::object object{{"pattern", checkpoint.pattern},
-                             {"cursor", checkpoint.cursor},
-                             {"copied", checkpoint.copied},
-                             {"writer", checkpoint.writer}};
-  if (checkpoint.role != MirrorRole::plain) {
-    object["role"] = checkpoint.role == MirrorRole::standby ? "standby" : "promoted";
-  }
-  if (checkpoint.overlap_to != 0) { object["overlap_to"] = checkpoint.overlap_to; }
-  return boost::json::serialize(object);
-}
-
-std::optional<MirrorCheckpoint> decode_checkpoint(std::string_view json) {
-  const boost::json::object object = client::json_object(json).value_or(boost::json::object());
-  const auto pattern = client::json_text(object, "pattern");
-  const auto cursor = client::json_text(object, "cursor");
-  const auto copied = client::json_u64(object, "copied");
-  const auto writer = client::json_text(object, "writer");
-  if (!pattern || !cursor || !copied || !writer) { return std::nullopt; }
-  MirrorCheckpoint checkpoint{.pattern = *pattern, .cursor = *cursor, .copied = *copied, .writer = *writer};
-  checkpoint.overlap_to = client::json_u64(object, "overlap_to").value_or(0);
-  if (const auto role = client::json_text(object, "role")) {
-    checkpoint.role = *role == "standby" ? MirrorRole::standby : MirrorRole::promoted;
-  }
-  return checkpoint;
+KnownId decode_known_id(const boost::json::object& object) {
+  const std::string event = client::text_or(object, "event");
+  KnownId known{.index = client::json_u64(object, "index").value_or(0),
+                .position = client::json_u64(object, "position").value_or(0),
+                .created = client::text_or(object, values::kMirrorCreatedHeader),
+                .route = client::text_or(object, values::kMirrorRouteHeader)};
+  if (event == "stored") { known.event = KnownId::Event::stored; }
+  if (event == "outlived") { known.event = KnownId::Event::outlived; }
+  if (event == "repeated") { known.event = KnownId::Event::repeated; }
+  return known;
 }
 
 }  // namespace
@@ -69,6 +54,7 @@ client::Result<void> MirrorTarget::load() {
   if (!page) { return std::unexpected(page.error()); }
   epoch_ = epoch_of_cursor(page->header("Weir-Cursor"));
   if (epoch_.empty()) { return client::failure(client::errc::bad_answer, "the response to a read has no cursor"); }
+  end_position_ = client::cursor_position(page->header("Weir-Cursor")).value_or(0);
   checkpoint_.reset();
   next_offset_.reset();
   if (page->body.empty()) { return {}; }
@@ -87,6 +73,7 @@ client::Result<void> MirrorTarget::refuse_if_promoted() {
   const auto page = read_one_event(client_, topic_, "-1", "application/x-ndjson");
   if (!page) { return std::unexpected(page.error()); }
   const auto last = decode_checkpoint(client::json_member(page->body, "data").value_or(""));
+  if (!last && checkpoint_) { return std::unexpected(refusal_of_lost_checkpoints()); }
   if (!last || last->role != MirrorRole::promoted) { return {}; }
   return std::unexpected(refusal_of_promoted());
 }
@@ -98,12 +85,24 @@ client::Error MirrorTarget::cause_of(client::Error refusal) {
       !has_status(refusal, 404)) {
     return refusal;
   }
+  const auto current = check_is_current();
+  return current ? refusal : current.error();
+}
+
+client::Result<void> MirrorTarget::check_is_current() {
   const auto page = read_one_event(client_, topic_, "-1", "application/x-ndjson");
-  if (!page) { return page.error(); }
-  if (const auto last = client::decode_event(page->body); last && next_offset_ != last->offset + 1) {
-    refusal.problem->type = "urn:weir:problem:expectation-failed";
-  }
-  return refusal;
+  if (!page) { return std::unexpected(page.error()); }
+  const auto last = client::decode_event(page->body);
+  if (!last || next_offset_ == last->offset + 1) { return {}; }
+  client::Problem problem;
+  problem.type = "urn:weir:problem:expectation-failed";
+  problem.status = 412;
+  return std::unexpected(
+      client::Error{.code = client::errc::refused, .text = topic_ + " has a newer checkpoint", .problem = problem});
+}
+
+client::Error MirrorTarget::refusal_of_lost_checkpoints() const {
+  return client::failure(client::errc::refused, "the checkpoints in " + topic_ + " are gone").error();
 }
 
 client::Error MirrorTarget::refusal_of_promoted() const {
@@ -125,11 +124,13 @@ client::Result<void> MirrorTarget::create_topic() {
   return {};
 }
 
-client::Result<client::HttpResponse> MirrorTarget::send(std::string body, const MirrorCheckpoint& next) {
+client::Result<client::HttpResponse> MirrorTarget::send(std::string body, const MirrorCheckpoint& next,
+                                                        IfKnown if_known) {
   client::HttpRequest request{.method = "POST",
                               .target = "/v1/batch",
                               .headers = {{"Content-Type", "application/json"}},
                               .body = std::move(body)};
+  if (if_known != IfKnown::skip) { request.target += if_known == IfKnown::report ? "?if_known=report" : "?copy=all"; }
   if (next.role != MirrorRole::standby || client::Clock::now() < without_copies_until_) {
     return client_.ask_twice(request);
   }
@@ -149,7 +150,8 @@ std::uint64_t MirrorTarget::copied_position() const {
   return checkpoint_ ? client::cursor_position(checkpoint_->cursor).value_or(0) : 0;
 }
 
-client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_view> events, MirrorCheckpoint next) {
+client::Result<StoredBatch> MirrorTarget::store(std::span<const std::string_view> events, MirrorCheckpoint next,
+                                                IfKnown if_known) {
   if (!next_offset_) {
     if (auto made = create_topic(); !made) { return std::unexpected(std::move(made.error())); }
   }
@@ -160,9 +162,14 @@ client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_vi
   body += R"({"topic":)" + topic + R"(,"data":)" + encode_checkpoint(next) + "}]";
   body += R"(,"expect":{)" + topic + R"(:{"next":)" + std::to_string(*next_offset_) + "}}}";
 
-  const auto response = send(std::move(body), next);
+  const auto response = send(std::move(body), next, if_known);
   if (!response) { return std::unexpected(cause_of(response.error())); }
   const auto totals = client::json_object_without(response->body, "results").value_or(boost::json::object());
+  if (auto known = client::list_from(totals, "known", decode_known_id); !known.empty()) {
+    // They may be those of an earlier try of this batch.
+    if (auto current = check_is_current(); !current) { return std::unexpected(std::move(current.error())); }
+    return StoredBatch{.known = std::move(known)};
+  }
   const auto cursor = client::json_text(totals, "cursor");
   const auto duplicates = client::json_u64(totals, "duplicates");
   if (!cursor || !duplicates) {
@@ -171,7 +178,7 @@ client::Result<std::uint64_t> MirrorTarget::store(std::span<const std::string_vi
   epoch_ = epoch_of_cursor(*cursor);
   checkpoint_ = std::move(next);
   ++*next_offset_;
-  return *duplicates;
+  return StoredBatch{.duplicates = *duplicates};
 }
 
 }  // namespace weir::cli

@@ -54,28 +54,36 @@ void say_push_notice(const client::WorkerNotice& notice) {
   }
 }
 
-client::WorkerOptions push_worker_options(const PushOptions& options) {
-  return {.max = options.prefetch,
+client::WorkerOptions push_worker_options(const PushOptions& options, std::atomic<bool>& has_missed_events) {
+  return {.topics = {options.pattern},
+          .from = options.from,
+          .max = options.prefetch,
           .lease = as_milliseconds(options.lease_s),
           .payload = client::Payload::exact,
           .reconnect_for = kPushPatience,
-          .on_gap = [](const std::string& detail) { say("gap: " + escape(detail)); },
+          .on_gap =
+              [&has_missed_events](const std::string& detail) {
+                has_missed_events = true;
+                say("gap: " + escape(detail));
+              },
           .on_notice = say_push_notice,
           .concurrency = options.concurrency,
           .backoff = [&options](const client::Error& error,
-                                std::uint64_t deliveries) { return push_backoff(options, error, deliveries); }};
+                                std::uint64_t deliveries) { return push_backoff(options, error, deliveries); },
+          .is_created = true};
 }
 
 class Pusher {
  public:
-  Pusher(const PushOptions& options, client::ClientOptions settings, PushEndpoint::Options endpoint)
+  Pusher(const PushOptions& options, client::ClientOptions settings, client::Members members,
+         PushEndpoint::Options endpoint)
       : format_(options.format == "cloudevents" ? PushFormat::cloud_event : PushFormat::published),
         warns_of_bodies_(format_ == PushFormat::published && !options.secret_file.empty()),
         // Time for the requests in flight, then for a commit and a nack.
         grace_(std::chrono::ceil<std::chrono::seconds>(endpoint.timeout + 2 * settings.deadline)),
         endpoint_(std::move(endpoint)),
-        expiring_(settings),
-        worker_(std::move(settings), options.group, push_worker_options(options)) {}
+        expiring_(settings, std::move(members)),
+        worker_(std::move(settings), options.group, push_worker_options(options, has_missed_events_)) {}
 
   ExitCode run() {
     client::Result<void> ran;
@@ -87,7 +95,8 @@ class Pusher {
     if (is_gone_) {
       return refuse("the endpoint responded 410 Gone, so it wants no more events; they stay in the group");
     }
-    return ran ? ExitCode::ok : report(ran.error());
+    if (!ran) { return report(ran.error()); }
+    return has_missed_events_ ? ExitCode::refused : ExitCode::ok;
   }
 
  private:
@@ -138,6 +147,7 @@ class Pusher {
   std::chrono::seconds grace_;
   PushEndpoint endpoint_;
   ExpiringTopics expiring_;
+  std::atomic<bool> has_missed_events_ = false;
   client::Worker worker_;
   std::atomic<std::uint64_t> delivered_count_ = 0;
   std::atomic<std::uint64_t> failed_count_ = 0;
@@ -197,12 +207,13 @@ client::Result<PushEndpoint::Options> push_endpoint_options(const PushOptions& o
                                .throttle = as_milliseconds(options.backoff_s)};
 }
 
-client::Result<void> prepare_push_group(const PushOptions& options, const client::ClientOptions& settings) {
+client::Result<void> prepare_push_group(const PushOptions& options, client::Client& broker) {
   const auto change = options.settings.change();
   if (!change) { return std::unexpected(change.error()); }
-  client::Client broker(settings);
   auto group = client::create_group(broker, options.group, {options.pattern}, options.from,
                                     change->order.value_or(client::Order::none), change->lanes);
+  // The group is that of a later release, with its settings, and this process waits to be replaced.
+  if (!group && client::has_more_topics(group.error())) { return {}; }
   if (group && change->dead_letters) {
     group = client::change_group(broker, options.group, {.dead_letters = change->dead_letters});
   }
@@ -216,12 +227,13 @@ ExitCode run_push(const PushOptions& options, const Invocation& invocation) {
   if (!endpoint) { return report(endpoint.error()); }
   auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
-  if (auto prepared = prepare_push_group(options, *settings); !prepared) { return report(prepared.error()); }
+  client::Client broker(*settings);
+  if (auto prepared = prepare_push_group(options, broker); !prepared) { return report(prepared.error()); }
   // --timeout applies to the start; a claim that waits for events needs its own time.
   settings->deadline = client::ClientOptions{}.deadline;
   say("pushing " + escape(options.pattern) + " to " + escape(endpoint->server.authority) + " as group " +
       escape(options.group));
-  return Pusher(options, *std::move(settings), *std::move(endpoint)).run();
+  return Pusher(options, *std::move(settings), broker.members(), *std::move(endpoint)).run();
 }
 
 void add_count_option(CLI::App& verb, const std::string& name, std::uint64_t& count, std::uint64_t max,

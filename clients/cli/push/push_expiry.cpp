@@ -23,7 +23,10 @@ client::ClientOptions with_look_up_timeout(client::ClientOptions options) {
 
 }  // namespace
 
-ExpiringTopics::ExpiringTopics(client::ClientOptions options) : broker_(with_look_up_timeout(std::move(options))) {}
+ExpiringTopics::ExpiringTopics(client::ClientOptions options, client::Members members)
+    : broker_(with_look_up_timeout(std::move(options))) {
+  broker_.members() = std::move(members);
+}
 
 client::Result<TopicOffsets> ExpiringTopics::offsets_of(const client::ReceivedEvent& event) {
   const std::scoped_lock lock(mutex_);

@@ -12,7 +12,8 @@ namespace weir::cli {
 
 class ExpiringTopics {
  public:
-  explicit ExpiringTopics(client::ClientOptions options);
+  /// Asks the cluster that `members` keeps to.
+  ExpiringTopics(client::ClientOptions options, client::Members members);
 
   /// Asks the cluster about the event's topic, unless it has done so lately. Fails only if no member responds.
   [[nodiscard]] client::Result<TopicOffsets> offsets_of(const client::ReceivedEvent& event);

@@ -183,9 +183,10 @@ void add_stored_headers(client::Headers& headers, const EventMetadata& metadata)
 PushMessage push_message(const client::ReceivedEvent& event, PushFormat format, TopicOffsets offsets) {
   const EventMetadata metadata = metadata_of(event);
   PushMessage message{.id = message_id(event, metadata, offsets), .headers = {}, .body = {}};
-  message.headers = {{"Idempotency-Key", event.id ? encoded_header(*event.id) : message.id},
+  message.headers = {{"Idempotency-Key", message.id},
                      {"Weir-Topic", encoded_header(event.topic)},
                      {"Weir-Offset", std::to_string(event.offset)}};
+  if (event.id) { message.headers.emplace_back("Weir-Event-Id", encoded_header(*event.id)); }
   if (event.partition != 0) { message.headers.emplace_back("Weir-Partition", std::to_string(event.partition)); }
   if (!metadata.key.empty()) { message.headers.emplace_back("Weir-Key", encoded_header(metadata.key)); }
   if (!metadata.source.empty()) { message.headers.emplace_back("Weir-Source", encoded_header(metadata.source)); }

@@ -278,14 +278,14 @@ class Stopping(TwoClusters):
         self.assertIn("shop/doomed", self.fails(1, "--skip-gaps", "shop/**", self.source, self.target))
 
     def test_it_stops_exactly_before_an_event_that_the_target_refuses(self):
-        self.set_topic(self.source, "jobs", {"dedup": "off"})
-        self.publish("jobs", [{"id": str(number % 70), "data": number} for number in range(100)])
+        self.publish("jobs", [{"id": "70", "data": "of another writer"}], self.target)
+        self.publish("jobs", [{"id": str(number), "data": number} for number in range(100)])
         said = self.fails(1, "offset 70 of jobs", "jobs", self.source, self.target)
-        self.assertIn("turn deduplication off", said)
-        check_equal(stored(self.source)[:70], stored(self.target))
+        self.assertIn("another writer", said)
+        check_equal(stored(self.source)[:70], stored(self.target)[1:])
         self.set_topic(self.target, "jobs", {"dedup": "off"})
         self.once("jobs")
-        self.check_copy()
+        check_equal(stored(self.source), stored(self.target)[1:])
 
     def test_the_manual_s_way_past_a_refused_event(self):
         self.restart(self.target, "--limit-event-bytes", "1KiB")

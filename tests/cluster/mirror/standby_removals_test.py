@@ -1,17 +1,18 @@
 #!/usr/bin/env python3
-"""A standby whose source removes topics and uses their names again."""
+"""A standby whose source removes events and topics, and uses their names again."""
 
 import json
 import os
 import random
+import subprocess
 import sys
 import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
-from cluster import wait_until
-from mirroring import CHECKPOINTS, stored
-from purging import weir_purge
+from cluster import binary, wait_until
+from mirroring import CHECKPOINTS, servers, stored
+from purging import found_on, weir_purge
 from two_clusters import BOUND_S, TwoClusters, client, numbered
 
 LASTING = [f"t/{tenant}/{name}" for tenant in "ab" for name in range(3)]
@@ -91,11 +92,54 @@ class Standby(TwoClusters):
         self.assertEqual(self.once("chat", "--standby", "--removals")["copied"], 2)
         self.assertEqual(self.send("DELETE", "events/chat?key=a").json()["removed"], 1)
         self.once("chat", "--standby", "--removals")
-        self.assertEqual(self.data_at_target("chat"), list("ac"))
-        self.assertEqual(self.send("DELETE", "events/chat?key=a", cluster=self.target).json()["removed"], 1)
-        self.publish("chat", [{"id": "e", "data": "e"}])
+        self.assertEqual(self.data_at_target("chat"), ["c"])
+
+    def test_a_removal_finds_copies_of_an_earlier_epoch_and_leaves_no_file_with_them(self):
+        self.publish("chat", [{"key": "ann", "source": "s3cret", "data": "s3cret"}] * 20 + [{"data": "stays"}])
+        self.once("chat", "--standby")
+        broker, backup = self.source.brokers[0], self.source.folder / "all.backup"
+        backup.write_bytes(broker.client.get("/v1/backup").body)
+        broker.kill()
+        broker.wipe()
+        restore = [binary(), "restore", backup, "--data", broker.data, "--node", broker.name]
+        subprocess.run(restore, check=True, capture_output=True)
+        self.restart(self.source)
+        self.publish("chat", [{"key": "ann", "data": "s3cret"}])
+        mirror = self.start("chat", "--standby", "--removals")
+        mirror.wait_until_copied(22)
+        self.send("DELETE", "events/chat?key=ann")
+        wait_until(lambda: self.data_at_target("chat") == ["stays"], BOUND_S, mirror.text, every_s=0.05)
+        weir_purge(self.target.brokers[0])
+        self.assertFalse(found_on(self.target.brokers[0], ["s3cret"]))
+
+    def test_a_removed_value_goes_once_the_one_that_replaces_it_is_copied(self):
+        self.set_topic(self.source, "state", {"compact": True})
+        self.publish("state", [{"key": "k", "data": 0}])
+        self.once("state", "--standby", "--removals")
+        for number in (1, 2):
+            self.publish("state", [{"key": "k", "data": number}])
+            self.assertEqual(self.send("DELETE", f"events/state?offset={number - 1}").json()["removed"], 1)
+        self.once("state", "--standby", "--removals")
+        self.assertEqual(self.data_at_target("state"), [2])
+
+    def test_it_names_the_removal_of_a_copy_without_an_origin_and_continues(self):
+        self.publish("chat", [{"data": "old"}])
+        self.once("chat")
+        self.send("DELETE", "events/chat?offset=0")
+        self.publish("chat", [{"data": "new"}])
+        self.fails(1, "removed offset 0 of chat", "chat", self.source, self.target, "--standby", "--removals")
+        self.assertEqual(self.data_at_target("chat"), ["old", "new"])
         self.once("chat", "--standby", "--removals")
-        self.assertEqual(self.data_at_target("chat"), list("ce"))
+
+    def test_a_promotion_starts_each_ttl_again_once(self):
+        timed = [{"id": key, "key": key, "ttl": "1h", "data": key} for key in "abc"]
+        self.publish("online", [*timed, {"key": "b", "data": "stays"}, {"key": "c", "tombstone": True}])
+        self.once("online", "--standby")
+        line = [binary(), "mirror", "--promote", "--to", servers(self.target), "-o", "json"]
+        reports = [json.loads(subprocess.run(line, capture_output=True, check=True).stdout) for _ in range(2)]
+        self.assertEqual([report.get("renewed") for report in reports], [1, None])
+        state = self.send("GET", "events/online?from=state", cluster=self.target).lines()
+        self.assertEqual([(event["data"], event.get("ttl")) for event in state], [("stays", None), ("a", "1h")])
 
     def test_removals_spare_what_the_source_never_had(self):
         for topic in ("removed", "reused", "stays"):
