@@ -7,6 +7,8 @@
 #include <array>
 #include <csignal>
 #include <exception>
+#include <iostream>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +17,7 @@
 #include "clients/cli/access/clients.hpp"
 #include "clients/cli/access/secret.hpp"
 #include "clients/cli/access/token.hpp"
+#include "clients/cli/apply/apply.hpp"
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/read.hpp"
 #include "clients/cli/base/text_format.hpp"
@@ -73,6 +76,42 @@ struct Command {
   DoctorOptions doctor;
 };
 
+/// For the commands that only read replicated state.
+void add_stale_flags(CLI::App& root, Invocation& invocation) {
+  const std::vector<std::vector<std::string>> commands = {{"get"},
+                                                          {"sub"},
+                                                          {"id"},
+                                                          {"backup"},
+                                                          {"key", "get"},
+                                                          {"topic", "ls"},
+                                                          {"topic", "info"},
+                                                          {"topic", "usage"},
+                                                          {"topic", "delayed"},
+                                                          {"topic", "defaults"},
+                                                          {"group", "ls"},
+                                                          {"group", "info"},
+                                                          {"txn", "ls"},
+                                                          {"txn", "show"},
+                                                          {"token", "ls"},
+                                                          {"revocation", "ls"}};
+  for (const auto& words : commands) {
+    CLI::App* verb = &root;
+    for (const std::string& word : words) { verb = verb->get_subcommand(word); }
+    verb->add_flag("--stale", invocation.accepts_stale,
+                   "Accept the data of a member that is cut off from the majority, with a warning");
+  }
+  root.get_subcommand("id")->get_option("--stale")->excludes("--cancel");
+}
+
+/// Returns the exit code. CLI11's messages repeat what was typed.
+int print_parse_error(const CLI::App& root, const CLI::ParseError& error) {
+  std::ostringstream message;
+  if (root.exit(error, std::cout, message) == 0) { return 0; }
+  const std::string text = message.str();
+  say(std::string_view(text).substr(0, text.find_last_not_of('\n') + 1));
+  return static_cast<int>(ExitCode::usage);
+}
+
 void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   if (server.add) { server.add(root, command.exit_code); }
   add_pub(root, command.invocation, command.pub);
@@ -87,6 +126,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_keys(add_parent(root, "key", "The latest event of each key"), command.invocation, command.keys);
   add_topics(parents, command.invocation, command.topics);
   add_groups(parents, command.invocation, command.groups);
+  add_apply(root, command.invocation);
   add_transactions(add_parent(root, "txn", "Transactions of Kafka's clients"), command.invocation,
                    command.transactions);
   add_cluster(parents, command.invocation, command.raft_log);
@@ -104,6 +144,7 @@ void add_verbs(CLI::App& root, Command& command, const ServerCommands& server) {
   add_certificates(add_parent(root, "certificate", "TLS certificates"), command.exit_code);
   add_doctor(root, command.invocation, command.doctor, server);
   add_health(root, command.exit_code);
+  add_stale_flags(root, command.invocation);
   add_completion(root);
   root.add_subcommand("version", "Print the version")->callback([] { print_data(version_line() + "\n"); });
 }
@@ -116,15 +157,17 @@ const CLI::App& last_verb(const CLI::App& root) {
 
 /// Whether the command that was called changes a cluster or a file, and prints only a report of that.
 bool makes_change(const CLI::App& root) {
-  constexpr auto kVerbs =
-      std::to_array<std::string_view>({"abort",   "add",     "backup", "close", "create",  "dead-letter", "drain",
-                                       "give-up", "promote", "pub",    "purge", "recover", "remove",      "replay",
-                                       "restore", "retry",   "rm",     "seek",  "set",     "skip",        "transfer"});
+  constexpr auto kVerbs = std::to_array<std::string_view>(
+      {"abort",   "apply",   "add",  "backup", "close",   "create",  "dead-letter", "drain",
+       "give-up", "promote", "pub",  "purge",  "recover", "remove",  "replay",      "restore",
+       "retry",   "rm",      "seek", "set",    "skip",    "transfer"});
   const CLI::App& verb = last_verb(root);
-  const CLI::Option* const dry_run = verb.get_option_no_throw("--dry-run");
-  if (dry_run != nullptr && dry_run->count() > 0) { return false; }
-  const CLI::Option* const cancel = verb.get_option_no_throw("--cancel");
-  return std::ranges::find(kVerbs, verb.get_name()) != kVerbs.end() || (cancel != nullptr && cancel->count() > 0);
+  const auto has = [&verb](const char* flag) {
+    const CLI::Option* const option = verb.get_option_no_throw(flag);
+    return option != nullptr && option->count() > 0;
+  };
+  if (has("--dry-run") || has("--print")) { return false; }
+  return std::ranges::find(kVerbs, verb.get_name()) != kVerbs.end() || has("--cancel");
 }
 
 /// Whoever gets no report of a change must not conclude that there was none.
@@ -156,10 +199,9 @@ int run(int argc, char** argv, const ServerCommands& server) {
     }
     root.parse(std::vector<std::string>(words->rbegin(), words->rend()));  // CLI11 takes them from the end
   } catch (const CLI::ExtrasError& error) {
-    root.exit(CLI::ExtrasError(without_secrets(error.what(), typed), CLI::ExitCodes::ExtrasError));
-    return static_cast<int>(ExitCode::usage);
+    return print_parse_error(root, CLI::ExtrasError(without_secrets(error.what(), typed), CLI::ExitCodes::ExtrasError));
   } catch (const CLI::ParseError& error) {
-    return root.exit(error) == 0 ? 0 : static_cast<int>(ExitCode::usage);
+    return print_parse_error(root, error);
   } catch (const std::exception& error) {
     say("weir: " + escape(error.what()));
     return static_cast<int>(ExitCode::usage);

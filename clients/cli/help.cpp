@@ -23,7 +23,7 @@ struct HelpGroup {
 constexpr std::array kHelpGroups{
     HelpGroup{.heading = "Commands for running brokers", .commands = "dev serve config"},
     HelpGroup{.heading = "Commands for events", .commands = "pub sub get event key id push mirror"},
-    HelpGroup{.heading = "Commands for topics and groups", .commands = "topic group txn"},
+    HelpGroup{.heading = "Commands for topics and groups", .commands = "topic group apply txn"},
     HelpGroup{.heading = "Commands for operating a cluster",
               .commands = "cluster connection health doctor purge raft bench"},
     HelpGroup{.heading = "Commands for access", .commands = "token revocation certificate secret"},

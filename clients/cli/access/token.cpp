@@ -24,6 +24,9 @@
 namespace weir::cli {
 namespace {
 
+constexpr std::string_view kTokenNameRule =
+    "a token's name is 1 to 32 of a-z, 0-9 and '-'; in weir_NAME_SECRET it is the part in the middle";
+
 client::HttpRequest token_request(std::string method, const std::string& name, std::string body = {}) {
   client::HttpRequest request{.method = std::move(method),
                               .target = "/v1/tokens/" + client::percent_encode(name, client::Slash::escape),
@@ -115,6 +118,22 @@ ExitCode run_token_create(const TokenOptions& options, const Invocation& invocat
   return ExitCode::outcome_unknown;
 }
 
+ExitCode run_token_generate(const TokenOptions& options, const Invocation& invocation) {
+  if (!values::is_token_name(options.name)) { return refuse(kTokenNameRule); }
+  const auto secret = values::random_secret();
+  if (!secret) { return refuse(secret.error()); }
+  const std::string token = values::token_text(options.name, *secret);
+  const std::string digest = values::to_text(values::sha256(token));
+  if (!options.out.empty()) {
+    if (const auto written = write_token_file(options.out, token); !written) { return refuse(written.error()); }
+  }
+  boost::json::object object{{"name", options.name}, {"digest", digest}};
+  if (options.out.empty()) { object["token"] = token; }
+  const std::string text = (options.out.empty() ? token + "\n" : "") + "digest = \"" + digest + "\"\n";
+  print_data(wants_json(invocation) ? boost::json::serialize(object) + "\n" : text);
+  return ExitCode::ok;
+}
+
 /// The texts of an array; `-` if there are none.
 std::string rights_of(const boost::json::object& token) {
   std::string text;
@@ -167,9 +186,7 @@ ExitCode run_token_rm(const TokenOptions& options, const Invocation& invocation)
                   shell_word(options.name) + " --for 24h" + broker_flags(invocation));
   }
   // It may be the secret alone, which must not travel in a URL.
-  if (!values::is_token_name(options.name)) {
-    return refuse("a token's name is 1 to 32 of a-z, 0-9 and '-'; in weir_NAME_SECRET it is the part in the middle");
-  }
+  if (!values::is_token_name(options.name)) { return refuse(kTokenNameRule); }
   const auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   const auto removed = client::Client(*settings).ask_leader(token_request("DELETE", options.name));
@@ -210,6 +227,18 @@ void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options)
   create->callback([&] {
     if (options.out == "-") { options.out.clear(); }
     invocation.exit_code = run_token_create(options, invocation);
+  });
+
+  auto* generate = parent.add_subcommand("generate", "Make a token and its digest for 'weir apply', without a broker");
+  generate->add_option("NAME", options.name, "As in the file that declares it")->required();
+  generate
+      ->add_option("--out", options.out,
+                   "Write the token to this new file, which only you can read; '-' is standard output")
+      ->check(check_not_empty, "", "");
+  add_output_option(*generate, invocation);
+  generate->callback([&] {
+    if (options.out == "-") { options.out.clear(); }
+    invocation.exit_code = run_token_generate(options, invocation);
   });
 
   auto* ls = parent.add_subcommand("ls", "List the tokens and what they allow");

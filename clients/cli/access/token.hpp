@@ -17,7 +17,7 @@ struct TokenOptions {
   std::string byte_rate;           ///< "1MiB/s"; likewise
 };
 
-/// `token create`, `ls` and `rm`, as subcommands of `parent`.
+/// `token create`, `generate`, `ls` and `rm`, as subcommands of `parent`.
 void add_tokens(CLI::App& parent, Invocation& invocation, TokenOptions& options);
 
 }  // namespace weir::cli

@@ -1,11 +1,13 @@
 #include "clients/cli/base/invocation.hpp"
 
 #include <unistd.h>
+#include <ranges>
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <utility>
 
 #include "clients/cli/base/discovery.hpp"
 #include "clients/cli/base/text_format.hpp"
@@ -62,6 +64,10 @@ std::chrono::milliseconds as_milliseconds(double seconds) {
 void add_shared_options(CLI::App& verb, Invocation& invocation) {
   add_broker_options(verb, invocation);
   add_time_option(verb, "--timeout", invocation.timeout_s, "How long to keep trying");
+  add_output_option(verb, invocation);
+}
+
+void add_output_option(CLI::App& verb, Invocation& invocation) {
   verb.add_option("-o,--output", invocation.format, "Output format")
       ->transform(values::word, "", "")
       ->check(CLI::IsMember({"table", "json", "ndjson", "raw"}))
@@ -110,6 +116,11 @@ client::Result<client::ClientOptions> client_options(const Invocation& invocatio
     options.ca_file = values::trim(ca->value);
   }
   options.deadline = std::chrono::milliseconds(static_cast<std::int64_t>(invocation.timeout_s * 1000));
+  if (invocation.accepts_stale) {
+    options.on_stale = [was_said = false]() mutable {
+      if (!std::exchange(was_said, true)) { say("weir: this member is stale, and may lack acknowledged writes"); }
+    };
+  }
   return options;
 }
 
@@ -148,8 +159,9 @@ ExitCode flush_data(ExitCode code) {
 }
 
 void say(std::string_view words) {
-  const std::string line = std::string(words) + "\n";
-  static_cast<void>(std::fwrite(line.data(), 1, line.size(), stderr));
+  std::string text;
+  for (const auto line : std::views::split(words, '\n')) { text += escape({line.begin(), line.end()}) + '\n'; }
+  static_cast<void>(std::fwrite(text.data(), 1, text.size(), stderr));
 }
 
 ExitCode exit_code_of(client::errc code) {

@@ -24,6 +24,7 @@ struct Invocation {
   std::string ca_file;           ///< --ca; empty: not given
   std::string format = "table";  ///< -o
   double timeout_s = 10;         ///< --timeout
+  bool accepts_stale = false;    ///< --stale
   ExitCode& exit_code;
 
   [[nodiscard]] Format output() const;
@@ -34,6 +35,8 @@ struct Invocation {
 void add_shared_options(CLI::App& verb, Invocation& invocation);
 /// Adds only those that find a broker and show it a token: --server, --ca and --token-file.
 void add_broker_options(CLI::App& verb, Invocation& invocation);
+/// Adds only -o.
+void add_output_option(CLI::App& verb, Invocation& invocation);
 /// Adds an option for a time from a millisecond to a day.
 void add_time_option(CLI::App& verb, const std::string& name, double& seconds, const std::string& help);
 /// The value of such an option.
@@ -68,7 +71,7 @@ void print_raw(std::string_view bytes);
 /// Flushes stdout and returns `code`. If stdout cannot be written, reports that and returns `refused` in place of `ok`.
 [[nodiscard]] ExitCode flush_data(ExitCode code);
 
-/// Writes one line of text to stderr.
+/// Writes text and a line break to stderr. Control characters other than line breaks are escaped.
 void say(std::string_view words);
 
 [[nodiscard]] ExitCode exit_code_of(client::errc code);

@@ -1,6 +1,8 @@
 // Prints events for the commands that read. The thread rule is that of the Client.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,8 +16,15 @@ namespace weir::cli {
 [[nodiscard]] std::string event_text(const client::ReceivedEvent& event, Format format, Label label = Label::id);
 [[nodiscard]] client::Payload payload_for(Format format);
 
-/// Adds --key and --header to a verb that reads.
+/// Adds --key, --key-base64, --header and --source to a verb that reads or removes.
 void add_filter_options(CLI::App& verb, client::EventFilter& filter);
+/// Decodes a key that cannot be an argument. Throws CLI::ValidationError.
+[[nodiscard]] std::string key_from_base64(const std::string& text);
+/// Reads an offset as offset_text() prints it: moves the partition of PARTITION:OFFSET from `text` to `partition`.
+/// Other texts stay. Throws CLI::ValidationError if `partition` is another one already.
+void take_partition(std::string& text, std::optional<std::uint32_t>& partition);
+/// The same for a text that must be an offset, which is returned.
+[[nodiscard]] std::uint64_t take_offset(std::string text, std::optional<std::uint32_t>& partition);
 
 struct PrintedPages {
   ExitCode code = ExitCode::ok;

@@ -27,27 +27,33 @@ std::optional<std::uint64_t> offset_header(const HttpResponse& response, std::st
 
 std::string event_target(const ReadOptions& options) {
   return client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset) +
-         (options.partition == 0 ? "" : "&partition=" + std::to_string(options.partition));
+         (options.partition > 0U ? "&partition=" + std::to_string(*options.partition) : "");
 }
 
 /// Reports that the offset has no event, after a read that got as far as `reached`. A read passes over an offset only
-/// if it is a hole; after retention, it is refused. Beyond the end, it stays at the offset, so the topic is asked.
+/// if it is a hole; after retention, it is refused. At the end or beyond it, the topic is asked.
 ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
                         std::optional<std::uint64_t> reached) {
-  const std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
+  const std::uint32_t partition = options.partition.value_or(0);
+  const std::string text = options.topic + " has no event " + offset_text(partition, options.offset);
   if (reached > options.offset) { return refuse(text + "; 'weir event rm' or compaction has removed it"); }
   const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
   const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
   if (!topic) { return refuse(text); }
-  const bool is_listed = options.partition < topic->partitions.size();
-  const std::uint64_t next = is_listed ? topic->partitions[options.partition].next_offset : topic->next_offset;
+  const bool is_listed = partition < topic->partitions.size();
+  const std::uint64_t next = is_listed ? topic->partitions[partition].next_offset : topic->next_offset;
   return refuse(text + "; its next offset is " + std::to_string(next));
+}
+
+ExitCode report_read(const ReadOptions& options, const Invocation& invocation, const client::Error& error) {
+  const bool is_past_end = error.problem && error.problem->name() == "offset-out-of-range";
+  return is_past_end ? no_such_offset(options, invocation, std::nullopt) : report(error);
 }
 
 /// Prints the exact bytes. A broker without this event answers 204, 404 or with the next event that it has.
 ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
   const auto response = fetch(invocation, event_target(options), "application/octet-stream");
-  if (!response) { return report(response.error()); }
+  if (!response) { return report_read(options, invocation, response.error()); }
   const auto offset = offset_header(*response, "Weir-Offset");
   const auto next = offset_header(*response, "Weir-Next");
   const bool is_other = offset ? offset != options.offset : next && next != options.offset + 1;
@@ -60,7 +66,7 @@ ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   const auto format = invocation.output();
   if (format == Format::raw) { return get_raw(options, invocation); }
   const auto response = fetch(invocation, event_target(options), "application/x-ndjson");
-  if (!response) { return report(response.error()); }
+  if (!response) { return report_read(options, invocation, response.error()); }
   const auto line = std::string_view(response->body).substr(0, response->body.find('\n'));
   if (line.empty()) { return no_such_offset(options, invocation, offset_header(*response, "Weir-Next")); }
   const auto event = client::decode_event(line);
@@ -78,7 +84,7 @@ ExitCode run_get_page(const CLI::App& verb, const ReadOptions& options, const In
                              .order = options.order == "desc" ? client::PageOrder::desc : client::PageOrder::asc,
                              .limit = options.count,
                              .filter = options.filter};
-  if (verb.count("--partition") > 0) { wanted.partition = options.partition; }
+  wanted.partition = options.partition;
   const PrintedPages printed = print_pages(broker, options.topic, std::move(wanted), invocation.output());
   if (!printed.resume.empty()) { say("next page: " + printed.resume); }
   return printed.code;
@@ -87,8 +93,7 @@ ExitCode run_get_page(const CLI::App& verb, const ReadOptions& options, const In
 void add_get(CLI::App& root, Invocation& invocation, ReadOptions& options) {
   auto* get = root.add_subcommand("get", "Print one event, or a page of them in either direction");
   get->add_option("TOPIC", options.topic, "A topic; for a page also a pattern")->required();
-  get->add_option("OFFSET", options.offset, "Of the event, or where the page begins")
-      ->transform(CLI::Validator(read_whole_number, ""));
+  get->add_option("OFFSET", options.offset_text, "Of the event, or where the page begins; also PARTITION:OFFSET");
   get->add_option("--partition", options.partition, "The partition of the offset; default: 0")
       ->transform(CLI::Validator(read_whole_number, ""));
   get->add_option("--order", options.order, "A page that begins with the oldest event (asc) or the newest (desc)")
@@ -103,11 +108,11 @@ void add_get(CLI::App& root, Invocation& invocation, ReadOptions& options) {
   add_shared_options(*get, invocation);
   get->footer(
       "A line is TOPIC OFFSET ID DATA; -o raw writes exactly the published bytes, and in a page a line break\n"
-      "after each event. Standard error names the --from of the next page. --key and --header ask for a page.");
+      "after each event. Standard error names the --from of the next page. A filter asks for a page.");
   get->callback([get, &options, &invocation] {
-    const bool is_page = get->count("--order") + get->count("--count") + get->count("--from") + get->count("--key") +
-                             get->count("--header") >
-                         0;
+    const bool is_page =
+        get->count("--order") + get->count("--count") + get->count("--from") > 0 || !options.filter.is_empty();
+    if (get->count("OFFSET") > 0) { options.offset = take_offset(options.offset_text, options.partition); }
     if (!is_page && get->count("OFFSET") == 0) { throw CLI::RequiredError("OFFSET"); }
     invocation.exit_code = is_page ? run_get_page(*get, options, invocation) : run_get(options, invocation);
   });

@@ -11,8 +11,9 @@ namespace weir::cli {
 
 struct ReadOptions {
   std::string topic;
+  std::string offset_text;  ///< as it was given
   std::uint64_t offset = 0;
-  std::uint32_t partition = 0;
+  std::optional<std::uint32_t> partition;
   std::string id;
   std::string source;
   bool cancels = false;

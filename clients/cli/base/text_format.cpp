@@ -88,9 +88,12 @@ std::string fixed(double value, int digits) {
   return {out.data(), end};
 }
 
-}  // namespace
+bool is_invisible(char32_t point) {
+  return is_unsafe(point) || point == 0xA0 || point == 0xAD || (point >= 0x2000 && point <= 0x200D) ||
+         point == 0x2060 || point == 0xFEFF;
+}
 
-std::string escape(std::string_view text) {
+std::string escape_where(std::string_view text, bool (*needs_escape)(char32_t)) {
   std::string out;
   out.reserve(text.size());
   while (!text.empty()) {
@@ -98,7 +101,7 @@ std::string escape(std::string_view text) {
     const auto character = text.substr(0, std::max<std::size_t>(length, 1));
     if (length == 0) {
       out += hex_byte(static_cast<unsigned char>(text.front()));
-    } else if (const auto point = code_point(character); is_unsafe(point)) {
+    } else if (const auto point = code_point(character); needs_escape(point)) {
       out += escaped_point(point);
     } else {
       out += character;
@@ -106,6 +109,18 @@ std::string escape(std::string_view text) {
     text.remove_prefix(character.size());
   }
   return out;
+}
+
+}  // namespace
+
+std::string escape(std::string_view text) {
+  return escape_where(text, is_unsafe);
+}
+
+std::string reveal_invisible(std::string_view text) {
+  const std::string shown = escape_where(text, is_invisible);
+  const bool has_invisible = shown != text || text.starts_with(' ') || text.ends_with(' ');
+  return has_invisible && values::is_utf8(text) ? '"' + shown + '"' : std::string();
 }
 
 std::string escape_in_json(std::string_view json) {

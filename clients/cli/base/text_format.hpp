@@ -17,6 +17,10 @@ namespace weir::cli {
 /// bidirectional marks and bytes that are not UTF-8 become \n, \r, \t, \xNN or \u{NNNN}.
 [[nodiscard]] std::string escape(std::string_view text);
 
+/// As escape(), and also shows byte order marks, characters without width, and blanks at either end. Empty if the text
+/// has nothing that cannot be seen.
+[[nodiscard]] std::string reveal_invisible(std::string_view text);
+
 /// Writes those of these characters that JSON allows in its strings as \uNNNN, which keeps the meaning of JSON text.
 [[nodiscard]] std::string escape_in_json(std::string_view json);
 

@@ -17,6 +17,7 @@
 #include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/event_json.hpp"
+#include "clients/cpp/text.hpp"
 #include "wire/backup_stream.hpp"
 
 namespace weir::cli {
@@ -170,6 +171,7 @@ Result<void> download(const client::ClientOptions& options, const std::string& t
     client::HttpConnection connection(server, options.token, trust);
     const auto answer = connection.download({.target = target}, kSilenceMax,
                                             [&taking](std::string_view bytes) { return taking.take(bytes); });
+    if (answer && options.on_stale && answer->header("Weir-Stale") == "true") { options.on_stale(); }
     if (taking.bytes() > 0 || !taking.problem().empty()) {
       return {};  // finish() reports what is wrong
     }
@@ -198,9 +200,9 @@ ExitCode run_backup(const BackupOptions& options, const Invocation& invocation) 
   if (!found) { return report(found.error()); }
   if (auto opened = target.open(); !opened) { return refuse(opened.error()); }
   Taking taking(target);
-  if (auto done = download(*found, options.refers ? "/v1/backup?refer=true" : "/v1/backup", taking); !done) {
-    return report(done.error());
-  }
+  std::string url = options.refers ? "/v1/backup?refer=true" : "/v1/backup";
+  if (invocation.accepts_stale) { client::add_parameter(url, "consistency", "stale"); }
+  if (auto done = download(*found, url, taking); !done) { return report(done.error()); }
   if (!taking.finish()) { return refuse(taking.problem()); }
   const std::string words = line_of(options.file, taking);
   if (target.to_stdout()) {

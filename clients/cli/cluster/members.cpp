@@ -265,15 +265,25 @@ ExitCode run_verify(const Invocation& invocation) {
   return verified->differ.empty() ? ExitCode::ok : ExitCode::refused;
 }
 
+std::string purged_bucket_text(const client::PurgedView& purged) {
+  if (purged.bucket_keeps.empty()) { return "the bucket will have let go of it by " + escape(purged.bucket_by) + "\n"; }
+  std::string text = "the cluster will have deleted its objects with it by " + escape(purged.bucket_by) + "\n";
+  for (const std::string& place : purged.bucket_keeps) {
+    text += place == "versions"
+                ? "it stays in the bucket's old versions, until a lifecycle rule expires those\n"
+                : "it stays in what is left below the prefix of the cluster that this one was restored or recovered "
+                  "from, until you delete that\n";
+  }
+  return text;
+}
+
 ExitCode show_purged(const Invocation& invocation, const std::string& body, const client::PurgedView& purged) {
   if (invocation.output() != Format::table) {
     print_data(body);
   } else if (!purged.erased.empty()) {
     print_data(escape(names_text(purged.erased)) + " erased what was removed up to log entry " +
                std::to_string(purged.index) + "\n");
-    if (!purged.bucket_by.empty()) {
-      print_data("the bucket will have let go of it by " + escape(purged.bucket_by) + "\n");
-    }
+    if (!purged.bucket_by.empty()) { print_data(purged_bucket_text(purged)); }
   }
   for (const auto& name : purged.unreachable) { say(name + " could not be reached; it erases when it is back"); }
   for (const auto& name : purged.pending) { say(name + " did not finish in time; it continues"); }

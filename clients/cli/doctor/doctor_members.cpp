@@ -150,7 +150,7 @@ std::string complain_of_log_time(const MemberExam& member) {
   const double ahead_s = metric(member, "weir_log_time_ahead_seconds").value_or(0);
   if (ahead_s <= 0) { return {}; }
   return "finds log time ahead of its clock by " + span(ahead_s) +
-         ": until the clocks have caught up, leases and delays last up to twice as long, and deliver_at comes early";
+         ": until the clocks have caught up, leases and delays last up to twice as long";
 }
 
 /// Members are compared with each other. If all of them differ from this machine, this machine is wrong.

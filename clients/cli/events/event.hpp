@@ -9,6 +9,7 @@ namespace weir::cli {
 
 struct EventOptions {
   std::string topic;
+  std::string offset;  ///< as it was given
   client::RemoveEventsOptions removal;
 };
 

@@ -9,6 +9,7 @@ namespace weir::cli {
 struct KeyOptions {
   std::string topic;
   std::string key;
+  bool is_base64 = false;
   std::string id;  ///< of the tombstone; empty: it has none
 };
 

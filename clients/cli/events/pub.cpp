@@ -1,5 +1,4 @@
 #include "clients/cli/events/pub.hpp"
-#include "clients/cli/base/header_option.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,6 +9,7 @@
 #include <CLI/Formatter.hpp>
 #include <cerrno>
 
+#include "clients/cli/base/header_option.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "values/event_marks.hpp"
@@ -28,8 +28,6 @@ using client::Result;
 /// A batch body's limit (docs/api/limits.md): a broker takes nothing larger in one request.
 constexpr std::size_t kInputBytesMax = 8U << 20U;
 
-/// With HTTP, the names of stored headers begin so. Commands copied from curl have it.
-constexpr std::string_view kOwnHeader = "weir-h-";
 constexpr double kRateMin = 1e-6;
 constexpr double kRateMax = 1e9;
 
@@ -104,7 +102,7 @@ Result<client::OutgoingEvent> shared_parts(const PubOptions& options) {
     if (lower == "content-type") {
       event.content_type = value;
     } else {
-      event.headers.emplace_back(lower.starts_with(kOwnHeader) ? name.substr(kOwnHeader.size()) : name, value);
+      event.headers.emplace_back(stored_name(name), value);
     }
   }
   return event;

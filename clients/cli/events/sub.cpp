@@ -9,6 +9,7 @@
 #include "clients/cli/events/sub_group.hpp"
 #include "clients/cpp/pages.hpp"
 #include "clients/cpp/subscription.hpp"
+#include "clients/cpp/text.hpp"
 #include "values/typed.hpp"
 
 namespace weir::cli {
@@ -38,14 +39,19 @@ class Printer {
     say("resumed at " + escape(resumed.cursor) + ", " + count_text(resumed.missed));
   }
   void operator()(const client::CaughtUp&) const {}
-  void operator()(const client::Gap& gap) const { say("gap: " + count_text(gap.missed) + ": " + escape(gap.detail)); }
+  void operator()(const client::Gap& gap) {
+    has_missed_events_ = true;
+    say("gap: " + count_text(gap.missed) + ": " + escape(gap.detail));
+  }
 
   [[nodiscard]] std::uint64_t events() const { return events_; }
+  [[nodiscard]] bool has_missed_events() const { return has_missed_events_; }
 
  private:
   Format format_;
   Label label_;
   std::uint64_t events_ = 0;
+  bool has_missed_events_ = false;
 };
 
 /// Prints events until there were as many as asked for, `--until` is reached, or the topic is closed.
@@ -60,7 +66,7 @@ ExitCode print_events(client::Subscription& subscription, const SubOptions& opti
     if (unflushed && !*notice && flush_data(ExitCode::ok) != ExitCode::ok) { return ExitCode::refused; }
     unflushed = notice->has_value();
   }
-  return flush_data(ExitCode::ok);
+  return flush_data(printer.has_missed_events() ? ExitCode::refused : ExitCode::ok);
 }
 
 /// Prints stored events, newest first, until there were as many as asked for or no older ones exist.
@@ -78,13 +84,38 @@ void say_removed(const client::Removed& removed) {
   say(escape(removed.topic) + " was removed (" + escape(removed.cause) + "); waiting for new events");
 }
 
+/// JSON gets a control message among the events, as in a stream of ndjson.
+void print_retracted(const client::Retracted& retracted, Format format) {
+  std::string shown;
+  std::string offsets;
+  std::string positions;
+  for (std::size_t i = 0; i < retracted.offsets.size(); ++i) {
+    shown += ' ' + offset_text(retracted.partition, retracted.offsets[i]);
+    offsets.append(i == 0 ? "" : ",").append(std::to_string(retracted.offsets[i]));
+    positions.append(i == 0 ? "" : ",").append(std::to_string(retracted.positions[i]));
+  }
+  if (format != Format::json && format != Format::ndjson) {
+    return say("retracted: " + escape(retracted.topic) + shown);
+  }
+  const std::string partition =
+      retracted.partition == 0 ? "" : R"(,"partition":)" + std::to_string(retracted.partition);
+  print_raw(R"({"control":"retracted","topic":)" + client::json_quoted(retracted.topic) + partition +
+            R"(,"offsets":[)" + offsets + R"(],"positions":[)" + positions + R"(],"cursor":)" +
+            client::json_quoted(retracted.cursor) + "}\n");
+  static_cast<void>(flush_data(ExitCode::ok));
+}
+
 ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
   if (options.order == "desc" && !(options.group.empty() && options.until.empty())) {
     say("weir: --order desc excludes --group and --until");
     return ExitCode::usage;
   }
-  if (options.order == "desc" && options.announces) {
-    say("weir: --order desc does not subscribe, so it excludes --announce");
+  if (options.order == "desc" && (options.announces || options.follows_removals)) {
+    say("weir: --order desc does not subscribe, so it excludes --announce and --removals");
+    return ExitCode::usage;
+  }
+  if (options.order != "desc" && invocation.accepts_stale) {
+    say("weir: --stale needs --order desc; for the oldest events first, use 'weir get --count N --stale'");
     return ExitCode::usage;
   }
   auto settings = client_options(invocation);
@@ -92,15 +123,18 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
   const auto format = invocation.output();
   if (!options.group.empty()) { return run_group_member(options, *std::move(settings), format); }
   if (options.order == "desc") { return print_backward(options, *std::move(settings), format); }
-  const client::SubscribeOptions wanted{.pattern = options.pattern,
-                                        .from = options.from,
-                                        .payload = payload_for(format),
-                                        .connect_for = settings->deadline,
-                                        .reconnect_for = kReconnectFor,
-                                        .partition = options.partition,
-                                        .until = options.until,
-                                        .on_removed = say_removed,
-                                        .filter = options.filter};
+  client::SubscribeOptions wanted{.pattern = options.pattern,
+                                  .from = options.from,
+                                  .payload = payload_for(format),
+                                  .connect_for = settings->deadline,
+                                  .reconnect_for = kReconnectFor,
+                                  .partition = options.partition,
+                                  .until = options.until,
+                                  .on_removed = say_removed,
+                                  .filter = options.filter};
+  if (options.follows_removals) {
+    wanted.on_retracted = [format](const client::Retracted& retracted) { print_retracted(retracted, format); };
+  }
   client::Subscription subscription(std::move(*settings), wanted);
   while (options.announces && !subscription.is_subscribed()) {
     if (const auto waited = subscription.wait_subscribed(kQuiet); !waited) { return report(waited.error()); }
@@ -126,7 +160,7 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
       ->transform(CLI::Validator(read_whole_number, ""))
       ->excludes("--group");
   add_filter_options(*verb, options.filter);
-  verb->get_option("--group")->excludes("--key")->excludes("--header");
+  verb->get_option("--group")->excludes("--key", "--key-base64", "--header", "--source");
   verb->add_option("--until", options.until,
                    "Stop after this offset, cursor or time, or with latest after the last event that exists now")
       ->check(check_not_empty, "", "")
@@ -137,6 +171,9 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   verb->add_flag("--announce", options.announces,
                  "Write 'subscribed' to stderr as soon as no event that is published can be missed")
       ->excludes("--group");
+  verb->add_flag("--removals", options.follows_removals,
+                 "Also report removed events and topics, on stderr; with JSON, removed events are a line of the output")
+      ->excludes("--group");
   verb->add_option("--count", options.count, "Stop after this many events")
       ->transform(CLI::Validator(read_whole_number, ""));
   add_shared_options(*verb, invocation);
@@ -145,8 +182,13 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
       "OFFSET is PARTITION:OFFSET outside partition 0.\n"
       "A tombstone has (deleted: KEY) for DATA. -o raw prints each payload unchanged, followed by a line break;\n"
       "-o ndjson or json prints one object per event.\n"
-      "A subscription to one topic ends after the event that closes it, except in a group.");
-  verb->callback([&] { invocation.exit_code = run_sub(options, invocation); });
+      "A subscription to one topic ends after the event that closes it, except in a group.\n"
+      "After a gap, the exit code is 1.");
+  verb->callback([&] {
+    take_partition(options.from, options.partition);
+    take_partition(options.until, options.partition);
+    invocation.exit_code = run_sub(options, invocation);
+  });
 }
 
 }  // namespace weir::cli

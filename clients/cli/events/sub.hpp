@@ -18,6 +18,7 @@ struct SubOptions {
   std::uint64_t count = 0;  ///< 0: until stopped
   std::optional<std::uint32_t> partition;
   client::EventFilter filter;
+  bool follows_removals = false;
   bool announces = false;  ///< says when it is subscribed
 };
 

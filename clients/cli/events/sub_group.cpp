@@ -63,17 +63,25 @@ ExitCode run_group_member(const SubOptions& options, client::ClientOptions setti
   {
     client::Client first(settings);
     const auto made = client::create_group(first, options.group, {options.pattern}, options.from);
-    if (!made) { return report(made.error()); }
+    if (!made && !client::has_more_topics(made.error())) { return report(made.error()); }
   }
   // --timeout applies to the first request; a claim that waits for events needs its own time.
   settings.deadline = std::max(settings.deadline, client::ClientOptions{}.deadline);
+  bool has_missed_events = false;
+  const auto say_gap = [&has_missed_events](const std::string& detail) {
+    has_missed_events = true;
+    say("gap: " + escape(detail));
+  };
   client::Worker worker(std::move(settings), options.group,
-                        {.max = kClaimEvents,
+                        {.topics = {options.pattern},
+                         .from = options.from,
+                         .max = kClaimEvents,
                          .lease = kLease,
                          .payload = format == Format::raw ? client::Payload::exact : client::Payload::shown,
                          .limit = options.count,
-                         .on_gap = [](const std::string& detail) { say("gap: " + escape(detail)); },
-                         .on_notice = say_notice});
+                         .on_gap = say_gap,
+                         .on_notice = say_notice,
+                         .is_created = true});
   Printed written = Printed::all;
   client::Result<void> ran;
   {
@@ -87,7 +95,8 @@ ExitCode run_group_member(const SubOptions& options, client::ClientOptions setti
     });
   }
   if (!ran) { return report(ran.error()); }
-  return written == Printed::failed ? refuse("standard output cannot be written") : ExitCode::ok;
+  if (written == Printed::failed) { return refuse("standard output cannot be written"); }
+  return has_missed_events ? ExitCode::refused : ExitCode::ok;
 }
 
 }  // namespace weir::cli

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "clients/cli/base/print_events.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/groups/group_text.hpp"
 #include "clients/cpp/groups.hpp"
@@ -72,7 +73,10 @@ std::optional<std::uint64_t> offset_in(std::string_view text) {
 }
 
 ExitCode run_seek(const GroupOptions& options, const Invocation& invocation) {
-  const auto offset = offset_in(options.cursor);
+  std::string cursor = options.cursor;
+  auto partition = options.partition == 0 ? std::nullopt : std::optional(options.partition);
+  take_partition(cursor, partition);
+  const auto offset = offset_in(cursor);
   if (!offset && (!options.topic.empty() || options.partition != 0)) {
     const std::string what = options.topic.empty() ? "--partition names the partition" : "--topic names the topic";
     return report(client::Error{.code = client::errc::bad_argument,
@@ -80,7 +84,7 @@ ExitCode run_seek(const GroupOptions& options, const Invocation& invocation) {
                                 .problem = std::nullopt});
   }
   const auto seek = [&](Client& broker) {
-    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic, options.partition)
+    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic, partition.value_or(0))
                   : client::seek_group(broker, options.group, options.cursor);
   };
   return print(invocation, seek, moved);
@@ -118,9 +122,8 @@ ExitCode run_replay(const GroupOptions& options, const Invocation& invocation) {
     print_data(replayed_json(options.group, *done));
     return ExitCode::ok;
   }
-  const std::string outcome = options.replay.dry_run ? "dry run, none replayed"
-                                                     : std::to_string(done->replayed) + " replayed, " +
-                                                           std::to_string(done->duplicates) + " replayed before";
+  const std::string outcome = (options.replay.dry_run ? "dry run, none" : std::to_string(done->replayed)) +
+                              " replayed, " + std::to_string(done->duplicates) + " replayed before";
   print_data(escape(options.group) + ": " + std::to_string(done->matched) + " matched in " + escape(done->dead_letter) +
              "; " + outcome + "\n");
   return ExitCode::ok;

@@ -116,8 +116,8 @@ void add_settings(CLI::App& verb, TopicOptions& options) {
   add("--retention-bytes", options.settings.bytes, "How many bytes of event bodies are kept: 1GiB");
   add("--retention-count", options.settings.count, "How many events are kept");
   add("--dedup", options.settings.dedup,
-      "How long an id is remembered: retained (as long as its event), at most a duration such as 12h, or "
-      "forever, even when its event is gone");
+      "How long an id is remembered: retained (as long as its event, and at least five minutes), a duration such as "
+      "12h, forever, or off");
   add("--expire", options.settings.expire, "Remove the whole topic when it has had no event for this long: 1h");
   verb.add_option_function<std::string>(
       "--quota", [&options](const std::string& text) { options.settings.quota = read_quota(text); },
