@@ -26,6 +26,8 @@ SENT = {
     **{"max": 2, "lease": 7, "lanes": 8, "start": 1, "reason": "why", "dry_run": True, "cursor": "earliest"},
     **{"action": "retry", "offset": 9, "max_deliveries": 3, "span": 9, "count": False, "name": "other"},
     **{"token": "secret", "tombstone": True, "created": TIME, "key_bytes": b"\xff", "raw_headers": [(b"A", None)]},
+    **{"max_bytes": 9, "min_position": 3, "stale": True, "removals": True, "keep_current": True, "skip": True},
+    **{"owner": "ann"},
 }
 # Those that show only later, or with others.
 KEPT = {
@@ -38,6 +40,7 @@ KEPT = {
 NEEDED = {
     **{"topic": "a", "data": None, "events": [1], "id": "x", "key": "k", "next": 0, "method": "DELETE", "name": "g"},
     **{"path": "/v1/topics/a", "cursor": "latest", "action": "skip", "offset": 0, "max_deliveries": 2, "order": "key"},
+    **{"owner": "bob"},
 }
 
 
@@ -64,7 +67,8 @@ class Table:
         places = {}
         for owner, names in (
             (client, "publish publish_all get_key delete_key remove_events cancel read request"),
-            (group, "run create set_order replay resolve_waiting seek seek_to set_dead_letters"),
+            (client, "find_id claim_id release_id"),
+            (group, "run create set_topics set_order replay resolve_waiting seek seek_to set_dead_letters"),
             (claim, "commit renew nack"),
         ):
             places |= {getattr(owner, name): lambda call: self.done(call()) for name in names.split()}
@@ -86,7 +90,8 @@ class Table:
         own = parameters_of(function)
         named = {name: NEEDED.get(name, print) for name, one in own.items() if one.default is one.empty}
         named |= {"server": self.proxy.address} if "server" in own else {}
-        named |= {"offset": 0} if function.__name__ == "remove_events" and "key" not in options else {}
+        is_by_offset = function.__name__ == "remove_events" and options.keys().isdisjoint(("key", "source", "headers"))
+        named |= {"offset": 0} if is_by_offset else {}
         named |= {name: value for name, value in options.items() if value is not None or name not in named}
         placed = [named.pop(name) for name in ("handler", "topics") if name in own]
         if "topics" in own:
@@ -112,6 +117,7 @@ class Table:
             for name in own.keys() - {"topics"}:
                 with self.subTest(f"{function.__qualname__} {name}"):
                     base = {"order": "key"} if name == "lanes" else {}
+                    base |= {"expect": 0} if name == "partition" and "expect" in own else {}
                     value = "desc" if name == "order" and "limit" in own else (SENT | KEPT)[name]
                     sent = self.outcome(function, use, **base, **{name: value})
                     self.assertIsInstance(sent, str)
@@ -130,7 +136,9 @@ class Table:
             for name in parameters_of(function).keys() - {"data", "body"}:
                 value = (SENT | KEPT).get(name, "a")
                 takes_text = isinstance(value, str) or name in ("until", "server", "token_file", "ca_file")
-                for wrong in (object(), b"1" if takes_text else "1", *([] if isinstance(value, bool) else [True])):
+                takes_bytes = name == "key" and "bytes" in str(parameters_of(function)[name].annotation)
+                other = 1.5 if takes_bytes else b"1" if takes_text else "1"
+                for wrong in (object(), other, *([] if isinstance(value, bool) else [True])):
                     with self.subTest(f"{function.__qualname__} {name}={wrong!r}"):
                         error = self.outcome(function, use, **{name: wrong})
                         self.assertIsInstance(error, TypeError)

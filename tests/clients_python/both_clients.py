@@ -49,6 +49,7 @@ class WithBroker:
             if verb_of(call) not in left:
                 return self.forward(call)
             left.clear()
+            del call.headers["Weir-Call-Id"]  # as if the retry reached another member
             call.forward(self.broker.http_port, answer=False)
             return then()
 

@@ -34,10 +34,10 @@ class Keys:
         )
         fields = [[(one.key, one.key_bytes, one.created, one.raw_headers) for one in some] for some in (sent, events)]
         self.assertEqual(*fields)
-        rows = {}
+        state = weir.rows.State()
         for event in events:
-            weir.rows.apply(rows, event)
-        self.assertEqual([key for _, key in rows], ["a", b"\xff", b"\xfe", ""])
+            state.apply(event)
+        self.assertEqual([key for _, key in state.rows], ["a", b"\xff", b"\xfe", ""])
         subscription = self.connect(self.broker.http_address).subscribe(self.name, from_=0, partition=1)
         first = self.first(subscription)
         subscription.close()

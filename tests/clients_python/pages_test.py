@@ -36,7 +36,7 @@ class Pages:
         self.assertEqual(data_of(self.read(order="desc", from_=0, partition=0)), [0])
 
     def test_a_page_is_empty_where_nothing_is_stored_yet(self):
-        self.assertEqual(self.read(from_=9), weir.Page([], "9", True))
+        self.assertEqual(self.read(from_="2200-01-01"), weir.Page([], "2200-01-01", True))
         self.assertEqual(self.done(self.client.read("none", order="desc")).events, [])
 
     def test_a_page_has_the_offset_to_expect_also_of_a_topic_that_was_removed(self):
@@ -50,7 +50,7 @@ class Pages:
         self.assertEqual(append(self.read(linear=True).next_offset), 6)
 
     def test_a_page_without_such_an_offset_lets_no_write_go_without_its_condition(self):
-        for page in (self.read("none"), self.read(order="desc"), self.read(from_=9)):
+        for page in (self.read("none"), self.read(order="desc"), self.read(from_="2200-01-01")):
             self.assertRaisesRegex(ValueError, "no next_offset", getattr, page, "next_offset")
 
     def test_an_unknown_order_is_refused(self):

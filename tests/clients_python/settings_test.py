@@ -33,7 +33,6 @@ class Where(unittest.TestCase):
             ("localhost:7400,localhost:7402", ["localhost:7400", "localhost:7402"]),
             (" http://a:1/ ; b:2\nhttps://[::1]:3,, ", ["a:1", "b:2", "https://[::1]:3"]),
             (["a:1", "b:2", "a:1"], ["a:1", "b:2"]),
-            ("'a:1'", ["a:1"]),
             ("https://a HTTPS://[::1]/ http://b", ["https://a:443", "https://[::1]:443", "b:80"]),
             ("https://a/weir/ http://a:1/x%20y/v1", ["https://a:443/weir", "a:1/x%20y/v1"]),
         ):
@@ -72,6 +71,13 @@ class Where(unittest.TestCase):
     def test_a_file_holds_the_longest_jwt(self):
         token = "eyJ".ljust(8192, "a")
         self.assertEqual(self.settings(token_file=self.file(f"{token}\n".encode())).token, token)
+
+    def test_quotes_and_invisible_characters_are_refused(self):
+        for pasted, advice in (("'{}'", "quotes"), ('"{}"', "quotes"), ("\u200b{}", "U.200B"), ("{}\u00a0", "U.00A0")):
+            for name, text in (("server", "a:1"), ("WEIR_SERVER", "a:1"), ("token", TOKEN), ("WEIR_TOKEN", TOKEN)):
+                with self.assertRaisesRegex(ValueError, advice) as caught:
+                    self.settings(**{name: pasted.format(text)})
+                self.assertNotIn(TOKEN, str(caught.exception))
 
     def test_no_error_shows_a_token(self):
         for content in (

@@ -11,13 +11,28 @@ Only the names below and those of weir.aio are for users; the modules behind the
 """
 
 from weir.blocking_groups import Batch, Claim, Group
+from weir.blocking_subscription import Subscription
 from weir.blocking_table import Table
-from weir.client import Client, Subscription
+from weir.client import Client
 from weir.errors import EpochChangedError, ExpectationFailedError, GapError, LeaseLostError, WeirError
-from weir.events import BatchPart, CaughtUp, Event, Gap, Lost, Notice, OutgoingEvent, Published, Removed, Resumed
+from weir.events import (
+    BatchPart,
+    CaughtUp,
+    Event,
+    Gap,
+    Lost,
+    Notice,
+    OutgoingEvent,
+    Published,
+    Removed,
+    Resumed,
+    Retracted,
+)
+from weir.ids import IdInfo
 from weir.named_group import Order, Replayed, WaitingAction
 from weir.pages import Page
 from weir.producer import Producer
+from weir.removal import RemovedEvents
 from weir.rows import Change
 from weir.transport import Answer
 
@@ -37,6 +52,7 @@ __all__ = [
     "Gap",
     "GapError",
     "Group",
+    "IdInfo",
     "LeaseLostError",
     "Lost",
     "Notice",
@@ -46,8 +62,10 @@ __all__ = [
     "Producer",
     "Published",
     "Removed",
+    "RemovedEvents",
     "Replayed",
     "Resumed",
+    "Retracted",
     "Subscription",
     "Table",
     "WaitingAction",

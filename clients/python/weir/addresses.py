@@ -5,8 +5,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-# What comes along when text is pasted: blanks, no-break spaces, the zero-width space, the byte order mark.
-BLANKS = " \t\r\n\v\f\u00a0\u202f\u200b\ufeff"
+BLANKS = " \t\r\n"
 HOST = r"(?:\[([^][/@?#\s]+)]|([^][/@?#\s:]+))"
 # Its segments are escaped already, and none is "." or "..".
 PATH = r"((?:/(?!\.\.?(?:/|$))[-a-z0-9._~%!$&'()*+=:@]+)*)"
@@ -34,11 +33,15 @@ class Address:
         return self.url.removeprefix("http://")
 
 
-def bare(text: str) -> str:
-    """Returns the text without blanks around it and without a pair of quotes."""
+def bare(text: str, origin: str) -> str:
+    """Returns the text without blanks around it. Refuses the quotes and invisible characters that come along when it is
+    pasted. The error names `origin`, as the text may be a secret."""
     text = text.strip(BLANKS)
-    if len(text) >= 2 and text[0] == text[-1] and text[0] in "'\"" and text[0] not in text[1:-1]:
-        return text[1:-1].strip(BLANKS)
+    for edge in text[:1] + text[-1:]:
+        if not edge.isprintable():
+            raise ValueError(f"{origin} begins or ends with the invisible character U+{ord(edge):04X}; remove that")
+    if len(text) >= 2 and text[0] == text[-1] and text[0] in "'\"":
+        raise ValueError(f"{origin} has quotes around it; remove them")
     return text
 
 
@@ -54,7 +57,7 @@ def is_loopback(host: str) -> bool:
 def parse_address(text: str, *, has_token: bool = False) -> Address:
     """Parses HOST:PORT, http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]. With a token, HOST:PORT beyond
     loopback means https."""
-    match = ADDRESS.fullmatch(bare(text))
+    match = ADDRESS.fullmatch(bare(text, "the address"))
     if match:
         scheme = (match[1] or "").lower()
         port = int(match[4]) if match[4] else DEFAULT_PORTS.get(scheme, 0)
@@ -67,8 +70,8 @@ def parse_address(text: str, *, has_token: bool = False) -> Address:
 
 def parse_addresses(texts: str | Iterable[str], *, has_token: bool = False) -> tuple[Address, ...]:
     """Parses a list, also one text with commas, semicolons or blanks between the addresses."""
-    joined = bare(texts) if isinstance(texts, str) else ",".join(texts)
-    each = filter(bare, re.split(r"[,;\s]+", joined))
+    joined = bare(texts, "the address") if isinstance(texts, str) else ",".join(texts)
+    each = filter(None, re.split(f"[,;{BLANKS}]+", joined))
     found = dict.fromkeys(parse_address(text, has_token=has_token) for text in each)
     if not found:
         raise ValueError("no server is named; write HOST:PORT, such as 127.0.0.1:7400")

@@ -11,32 +11,33 @@ Example::
 import functools
 import itertools
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping
 from types import TracebackType
 from typing import Any, TypeVar
 
 from weir.aio_groups import Batch, Claim, Group
 from weir.aio_publisher import Publisher
+from weir.aio_subscription import Subscription
 from weir.aio_table import Table
 from weir.arguments import checked, raising
 from weir.asynchronous import AsyncTransport
-from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
-from weir.filters import OneOf, filter_query
+from weir.events import Event, OutgoingEvent, Published, tombstone_of
+from weir.filters import OneOf, OneOfKeys, consistency_query, filter_query
+from weir.ids import IdInfo, cancel_event, claim_id, find_id, id_request, release_id
 from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.pages import Page, PageOrder, PageQuery
 from weir.process import PerProcess
-from weir.removal import Removal
+from weir.removal import Removal, RemovedEvents, removal_terms
 from weir.renewal import RETRY_S
 from weir.rows import OnChange, OnLive
-from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
 from weir.transport import Answer, Request
-from weir.values import Delay, Moment, Name, Start
+from weir.values import Delay, Key, Moment, Name, Start
 
 __all__ = ["Batch", "Claim", "Client", "Group", "Subscription", "Table"]
 
@@ -140,6 +141,7 @@ class Client:
         replace: bool = False,
         ttl: Delay | None = None,
         last: bool = False,
+        partition: int | None = None,
     ) -> Coroutine[Any, Any, Published]:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
         The event is encoded by this call, and sent when the result is awaited.
@@ -162,6 +164,7 @@ class Client:
             content_type: Default: by the type of `data`. Text is encoded in the charset that it names. With a JSON
                 type, text and bytes must be JSON already.
             expect: Store the event only if this is the topic's next offset; otherwise ExpectationFailedError.
+            partition: Whose next offset `expect` is, if the topic has several.
             delay: Deliver the event after so many seconds, or a timedelta, up to 366 days. The result is `scheduled`,
                 and has no offset.
             deliver_at: The same for a point in time: an aware datetime, or RFC 3339 text.
@@ -177,7 +180,9 @@ class Client:
             data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
         )
         ticket = next(self._tickets)
-        return _encoded_now(lambda: Outgoing.one(topic, event, expect), lambda one: self._store_one(ticket, one))
+        return _encoded_now(
+            lambda: Outgoing.one(topic, event, expect, partition), lambda one: self._store_one(ticket, one)
+        )
 
     async def _store_one(self, ticket: int, outgoing: Outgoing) -> Published:
         return (await self._publisher.get().store(ticket, outgoing))[0]
@@ -198,7 +203,9 @@ class Client:
         return _encoded_now(lambda: Outgoing.all(topic, events), lambda outgoing: self._store(ticket, outgoing))
 
     @checked
-    def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Coroutine[Any, Any, Event | None]:
+    def get_key(
+        self, topic: str, key: Key, *, linear: bool = False, stale: bool = False, min_position: int | None = None
+    ) -> Coroutine[Any, Any, Event | None]:
         """Returns the latest event of a key, or None if it has none or is deleted.
 
         Example::
@@ -208,15 +215,24 @@ class Client:
 
         Args:
             key: "" stands for the events without a key.
-            linear: The result reflects every write that was acknowledged before the call. Default: this client's.
+            linear, stale, min_position: As in read().
         """
         return _encoded_now(
-            lambda: key_request(topic, key, linear=linear), lambda request: latest_event(self._session, request)
+            lambda: key_request(topic, key, consistency_query(min_position, linear=linear, stale=stale)),
+            lambda request: latest_event(self._session, request),
         )
 
     @checked
     def delete_key(
-        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
+        self,
+        topic: str,
+        key: Key,
+        *,
+        id: Name | None = None,
+        source: Name | None = None,
+        expect: int | None = None,
+        partition: int | None = None,
+        last: bool = False,
     ) -> Coroutine[Any, Any, Published]:
         """Deletes a key, which need not exist, by publishing a tombstone. The other arguments are those of publish().
 
@@ -226,21 +242,26 @@ class Client:
         """
         ticket = next(self._tickets)
         return _encoded_now(
-            lambda: Outgoing.one(topic, tombstone_of(key, id, source), expect), lambda one: self._store_one(ticket, one)
+            lambda: Outgoing.one(topic, tombstone_of(key, id, source, last=last), expect, partition),
+            lambda one: self._store_one(ticket, one),
         )
 
     @checked
-    async def remove_events(
+    def remove_events(
         self,
         topic: str,
         *,
         offset: int | None = None,
         partition: int | None = None,
-        key: Name | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
+        headers: Mapping[str, OneOf] | None = None,
         dry_run: bool = False,
-    ) -> int:
-        """Removes the event at an offset, or all events of a key, and returns how many. It is safe to retry; the events
-        of a request whose response was lost are not counted. It does not wait for publishes in flight.
+        keep_current: bool = False,
+    ) -> Coroutine[Any, Any, RemovedEvents]:
+        """Removes the event at an offset, or all that read() returns for this topic or pattern and these filters, and
+        weir's own copies of them. Returns how many events. It is safe to retry; the events of a request whose response
+        was lost may not be counted. It follows earlier publishes, and precedes later ones of its keys.
 
         Example::
 
@@ -249,11 +270,16 @@ class Client:
         Args:
             partition: Of the offset. Required if the topic has several.
             dry_run: Only count the events.
-
-        Raises:
-            WeirError: "conflict" for the latest event of a key in a compacted topic.
+            keep_current: In a compacted topic, keep the latest event of each key, which is otherwise a "conflict".
         """
-        return await Removal(topic, offset, partition, key, dry_run=dry_run).run(self._session)
+        ticket, flags = next(self._tickets), {"dry_run": dry_run, "keep_current": keep_current}
+
+        async def run(removal: Removal) -> RemovedEvents:
+            return await self._publisher.get().in_turn(ticket, removal.keys, lambda: removal.run(self._session))
+
+        return _encoded_now(
+            lambda: Removal(topic, offset, partition, removal_terms(key, headers, source), **flags), run
+        )
 
     @checked
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> Coroutine[Any, Any, bool]:
@@ -274,7 +300,30 @@ class Client:
         async def send(request: Request) -> bool:
             return await cancel_event(self._session, request, await self._publisher.get().wait_for_earlier(ticket))
 
-        return _encoded_now(lambda: cancel_request(topic, id, source), send)
+        return _encoded_now(lambda: id_request("DELETE", topic, id, source=source), send)
+
+    @checked
+    async def find_id(self, topic: str, id: Name, *, source: Name | None = None) -> IdInfo | None:
+        """Returns where the event of an id is, or who has claimed it; None if the topic does not know the id."""
+        return await find_id(self._session, topic, id, source)
+
+    @checked
+    async def claim_id(
+        self, topic: str, id: Name, *, owner: Name | None = None, lease: Delay | None = None, source: Name | None = None
+    ) -> IdInfo:
+        """Claims an id without an event, as a lock or an idempotency record. If the result `is_own`, its `owner`, by
+        default a new name, extends the claim by the same call, and makes it permanent by one without `lease`.
+
+        Example::
+
+            is_first = (await client.claim_id("mails", "welcome-7", lease=30)).is_own
+        """
+        return await claim_id(self._session, topic, id, source, owner, lease)
+
+    @checked
+    async def release_id(self, topic: str, id: Name, owner: Name, *, source: Name | None = None) -> None:
+        """Ends the claim of this owner. If the id has another, or an event, the error has the status 409."""
+        await release_id(self._session, topic, id, source, owner)
 
     @checked
     def batch(self, *, idempotency_key: Name | None = None) -> "Batch":
@@ -302,10 +351,16 @@ class Client:
         from_: Start | None = None,
         order: PageOrder = "asc",
         limit: int = 1000,
-        key: OneOf | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
         headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
+        until: Start | None = None,
+        max_bytes: int | None = None,
+        wait: float = 0.0,
         linear: bool = False,
+        stale: bool = False,
+        min_position: int | None = None,
     ) -> Page:
         """Returns one page of stored events. Forward, it raises GapError if events were removed unread.
 
@@ -318,12 +373,18 @@ class Client:
             from_: An offset, a time, or the `next` of a page. Default: the oldest event, or with "desc" the newest.
             order: "desc" for the newest event first.
             limit: A page may end before that, as it does at 1 MiB.
-            key: Only events with this key, or with one of up to 64.
+            key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Set it to page from an offset in a topic that has several.
+            until: The last offset, cursor or time to read.
+            max_bytes: The most bytes of payload.
+            wait: If there is no event yet, wait for so many seconds, up to 300.
             linear: The result reflects every write that was acknowledged before the call. Default: this client's.
+            stale: A member that is cut off from the leader responds too; the result then `is_stale`.
+            min_position: Only a member that has applied this position responds.
         """
-        query = PageQuery(topics, from_, order, limit, filter_query(key, headers), partition, linear=linear)
+        terms = filter_query(key, headers, source) + consistency_query(min_position, linear=linear, stale=stale)
+        query = PageQuery(topics, from_, order, limit, terms, partition, until=until, max_bytes=max_bytes, wait_s=wait)
         return await query.read(self._session)
 
     @checked
@@ -332,10 +393,12 @@ class Client:
         *topics: str,
         from_: Start = "latest",
         until: Start | None = None,
-        key: OneOf | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
         headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
-    ) -> "Subscription":
+        removals: bool = False,
+    ) -> Subscription:
         """Reads topics and patterns, up to `until` if it has one. The loop over a single topic otherwise ends when
         that is closed.
 
@@ -349,11 +412,13 @@ class Client:
                 timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             until: The loop ends after this offset, cursor, datetime or timedelta. "latest": after the last event that
                 exists when it begins. It ends only when the broker has said that all were sent.
-            key: Only events with this key, or with one of up to 64.
+            key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Without it, an offset is one of partition 0.
+            removals: notices() also has Retracted for events that are removed, and Removed for each topic.
         """
-        return Subscription(Reader(self._session, topics, from_, filter_query(key, headers), partition, until))
+        terms = filter_query(key, headers, source)
+        return Subscription(Reader(self._session, topics, from_, terms, partition, until, removals=removals))
 
     @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
@@ -372,7 +437,7 @@ class Client:
         Callbacks may be async. The table reads no event while one runs.
         An exception in a callback stops the table.
         """
-        return Table(Reader(self._session, topics, "state"), on_change, on_live)
+        return Table(Reader(self._session, topics, "state", removals=True), on_change, on_live)
 
     @checked
     def group(self, name: str) -> "Group":
@@ -409,52 +474,6 @@ class Client:
             lambda: any_request(method, path, body, headers, repeatable),
             lambda request: self._session.call_any(request, timeout),
         )
-
-
-class Subscription:
-    """Iterates over events, across lost connections, each event once. Raises GapError if events were removed before
-    they were read; the next iteration resumes after them.
-
-    An `async with` block connects at its beginning and disconnects at its end. Without one, the first iteration
-    connects, and the connection ends when the subscription is dropped.
-    """
-
-    def __init__(self, reader: Reader) -> None:
-        self._reader = reader
-
-    async def __aenter__(self) -> "Subscription":
-        await self.subscribed()
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        self.close()
-
-    def __aiter__(self) -> AsyncIterator[Event]:
-        return self
-
-    async def __anext__(self) -> Event:
-        event = await self._reader.next_event()
-        if event is None:
-            raise StopAsyncIteration
-        return event
-
-    async def subscribed(self) -> None:
-        """Connects, and returns once the broker has the subscription. It then misses no event that is published."""
-        await self._reader.open()
-
-    async def notices(self) -> AsyncIterator[Notice]:
-        """Iterates over everything that happens: Event, Gap, Removed, CaughtUp, Lost and Resumed."""
-        while notice := await self._reader.next():
-            yield notice
-
-    @property
-    def cursor(self) -> str:
-        """Everything up to here has been delivered; empty before the first event."""
-        return self._reader.cursor
-
-    def close(self) -> None:
-        """Ends the loop over this subscription. Any task may call this."""
-        self._reader.close()
 
 
 class OrderedBatch(Batch):

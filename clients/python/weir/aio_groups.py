@@ -34,6 +34,7 @@ class Group(NamedGroup):
         order: Order | None = None,
         lanes: int | None = None,
         prefetch: bool = False,
+        max_bytes: int | None = None,
     ) -> AsyncIterator["Claim"]:
         """Iterates over claims: events that no other worker has. Ends when the client is closed.
 
@@ -47,7 +48,7 @@ class Group(NamedGroup):
         Args:
             topics: The first claim creates the group with them if it does not exist. If the group is removed after
                 that, the loop raises "not-found".
-            max: The most events in one claim.
+            max, max_bytes: The most events in one claim, and bytes of their payload.
             lease: If this worker dies, its events go to another within so many seconds.
             wait: End the loop if no events come for so many seconds. Default: never.
             from_: Where a new group starts. Default: "earliest".
@@ -59,7 +60,9 @@ class Group(NamedGroup):
             prefetch: The commit of a claim takes the next one in the same round trip. If the loop ends before it gets
                 to that one, its events are given back without counting a delivery.
         """
-        options = ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch)
+        options = ClaimOptions(
+            topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch, max_bytes
+        )
         claimer = Claimer(self, Claim, options)
         loop = _loop(claimer)
         claimer.loop = weakref.ref(loop)
@@ -82,6 +85,7 @@ class Group(NamedGroup):
         on_gap: Callable[[Gap], object] | None = None,
         order: Order | None = None,
         lanes: int | None = None,
+        max_bytes: int | None = None,
     ) -> None:
         """Calls `handler(claim, batch)` for each claim, until `stop` is set or the client is closed. When the handler
         returns, one request stores its batch, finishes the claim and takes the next one. If it raises, nothing is
@@ -103,13 +107,15 @@ class Group(NamedGroup):
             on_error: Called with the exception of a handler or a commit, and its claim; with None for a claim that the
                 group's limits refuse. What it raises stops the run. It may be async. Default: the logger "weir".
             wait: Return when no handler is running and no events have come for so many seconds. Default: never.
-            topics, max, lease, from_, renew_for, delay, on_gap, order, lanes: As in claims().
+            topics, max, max_bytes, lease, from_, renew_for, delay, on_gap, order, lanes: As in claims().
 
         Raises:
             WeirError: Claims fail, as when the group was removed or no server responds for `reconnect` seconds. The
                 running handlers finish first.
         """
-        options = ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch=True)
+        options = ClaimOptions(
+            topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch=True, max_bytes=max_bytes
+        )
         workers = Workers(self, (Claim, Batch), options, Handlers(handler, on_error, stop), concurrency, _awaited)
         await _run_as_tasks(workers)
 
@@ -126,6 +132,22 @@ class Group(NamedGroup):
             await group.create("orders/**", order="key")
         """
         await self._create(topics, from_, order, lanes)
+
+    @checked
+    async def set_topics(self, *topics: str, from_: Start | None = None, skip: bool = False) -> None:
+        """Gives the group these topics, or creates it with them at `from_`. If it is past retained events of a new
+        topic, the error is "conflict", unless `skip` allows that. Workers that name fewer topics log a warning, get no
+        events, and wait.
+
+        Example::
+
+            await group.set_topics("orders/new", "orders/changed")
+        """
+        await self._set_topics(topics, from_, skip=skip)
+
+    async def remove(self) -> None:
+        """Removes the group, but not its events. Its workers get "not-found"."""
+        await self._remove()
 
     @checked
     async def set_order(self, order: Order | None, lanes: int | None = None) -> None:
@@ -164,6 +186,7 @@ class Group(NamedGroup):
         key: Name | None = None,
         reason: str | None = None,
         dry_run: bool = False,
+        partition: int | None = None,
     ) -> Replayed:
         """Hands the group's dead letters to its workers again, and returns the totals. Other readers do not see them.
         Each dead letter is replayed once, so the call can be repeated.
@@ -179,8 +202,11 @@ class Group(NamedGroup):
             key: Only events with this key.
             reason: Only dead letters whose reason contains this text.
             dry_run: Only count them, in `matched`.
+            partition: Of the dead-letter topic. Without it, `start` and `until` of a topic with several are positions.
         """
-        return await self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run)
+        return await self._replay(
+            start, until, topic=topic, key=key, reason=reason, dry_run=dry_run, partition=partition
+        )
 
     @checked
     async def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:

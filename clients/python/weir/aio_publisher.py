@@ -2,6 +2,8 @@
 
 import asyncio
 import time
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
 
 from weir.errors import WeirError, closed
 from weir.events import Published
@@ -10,6 +12,7 @@ from weir.publish_queue import Call, Outcome, PublishQueue, Reply, SharedBatch
 from weir.sending import send
 from weir.session import Session
 
+T = TypeVar("T")
 Results = asyncio.Future[list[Published]]
 
 
@@ -20,6 +23,7 @@ class Publisher:
         self._session = session
         self._queue: PublishQueue[Results] = PublishQueue(session.timeout_s, has_token=session.token.exists)
         self._sender: asyncio.Task[None] | None = None
+        self._fence_ended = asyncio.Event()
 
     async def store(self, ticket: int, outgoing: Outgoing) -> list[Published]:
         """Stores the events after those of all waiting calls with a lower ticket."""
@@ -30,6 +34,16 @@ class Publisher:
         call: Call[Results] = Call(ticket, Outgoing(), asyncio.get_running_loop().create_future(), time.monotonic())
         await self._finish(call)
         return self._queue.left_s(call, time.monotonic())
+
+    async def in_turn(self, ticket: int, keys: set[tuple[str, str | bytes]], work: Callable[[], Awaitable[T]]) -> T:
+        """Does the work after the calls with a lower ticket, and before the later ones with these topics and keys."""
+        self._queue.fences[ticket] = keys
+        try:
+            await self.wait_for_earlier(ticket)
+            return await work()
+        finally:
+            del self._queue.fences[ticket]
+            self._fence_ended.set()
 
     async def close(self) -> None:
         """Fails the waiting calls. Close the transport first, which fails later ones."""
@@ -69,6 +83,9 @@ class Publisher:
             resolve(self._queue.finish_unsent(now))
             if batch := self._queue.next_batch(now, lambda future: not future.done()):
                 await self._send(batch, opener)
+            elif self._queue.is_fenced_off():
+                self._fence_ended.clear()
+                await self._fence_ended.wait()
 
     async def _send(self, batch: SharedBatch[Results], opener: int | None) -> None:
         def is_wanted() -> bool:

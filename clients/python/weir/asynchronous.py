@@ -79,7 +79,11 @@ def response_class(connections: "weakref.WeakSet[asyncio.Transport]") -> type[ai
             self.weir_connection = connection.transport
             if connection.transport is not None:
                 connections.add(connection.transport)
-            return await super().start(connection)
+            try:
+                return await super().start(connection)
+            except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
+                # After these two, aiohttp would send a PUT or a DELETE again, and hide that it may have been done.
+                raise aiohttp.ClientConnectionError(str(error)) from error
 
     return Response
 

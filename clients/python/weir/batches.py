@@ -13,7 +13,7 @@ from weir.leases import LOG
 from weir.outgoing import Outgoing
 from weir.process import Owner
 from weir.session import Session
-from weir.values import Delay, Moment, Name, name_text
+from weir.values import Delay, Key, Moment, Name, name_text
 
 
 def key_text(key: Name) -> str:
@@ -75,17 +75,20 @@ class Contents:
         self._add(topic, event)
 
     @checked
-    def delete_key(self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None) -> None:
+    def delete_key(
+        self, topic: str, key: Key, *, id: Name | None = None, source: Name | None = None, last: bool = False
+    ) -> None:
         """Adds a tombstone, with the arguments of Client.delete_key()."""
-        self._add(topic, tombstone_of(key, id, source))
+        self._add(topic, tombstone_of(key, id, source, last=last))
 
     @checked
-    def expect(self, topic: str, next: int) -> None:
-        """Stores the batch only if `next` is the next offset of the topic; otherwise ExpectationFailedError. That
-        is the offset before the batch, so another one for the same topic raises the error at once."""
+    def expect(self, topic: str, next: int, *, partition: int = 0) -> None:
+        """Stores the batch only if `next` is the next offset of the topic's partition; otherwise
+        ExpectationFailedError. That is the offset before the batch, so another one for the same topic raises the error
+        at once."""
         self._check_open()
-        if (first := self._outgoing.expect.setdefault(topic, next)) != next:
-            detail = f"this batch expects {topic!r} at offset {first} and at {next}, which cannot both hold"
+        if (first := self._outgoing.expect.setdefault(topic, (next, partition))) != (next, partition):
+            detail = f"this batch expects {topic!r} at offset {first[0]} and at {next}, which cannot both hold"
             raise ExpectationFailedError("expectation-failed", detail, problem={"topic": topic, "next": next})
 
     def _add(self, topic: str, event: OutgoingEvent) -> None:

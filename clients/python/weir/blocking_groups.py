@@ -37,6 +37,7 @@ class Group(NamedGroup):
         order: Order | None = None,
         lanes: int | None = None,
         prefetch: bool = False,
+        max_bytes: int | None = None,
     ) -> Iterator["Claim"]:
         """Iterates over claims: events that no other worker has. Ends when the client is closed.
 
@@ -50,7 +51,7 @@ class Group(NamedGroup):
         Args:
             topics: The first claim creates the group with them if it does not exist. If the group is removed after
                 that, the loop raises "not-found".
-            max: The most events in one claim.
+            max, max_bytes: The most events in one claim, and bytes of their payload.
             lease: If this worker dies, its events go to another within so many seconds.
             wait: End the loop if no events come for so many seconds. Default: never.
             from_: Where a new group starts. Default: "earliest".
@@ -62,7 +63,9 @@ class Group(NamedGroup):
             prefetch: The commit of a claim takes the next one in the same round trip. If the loop ends before it gets
                 to that one, its events are given back without counting a delivery.
         """
-        options = ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch)
+        options = ClaimOptions(
+            topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch, max_bytes
+        )
         claimer = Claimer(self, Claim, options)
         loop = _loop(claimer)
         claimer.loop = weakref.ref(loop)
@@ -85,6 +88,7 @@ class Group(NamedGroup):
         on_gap: Callable[[Gap], object] | None = None,
         order: Order | None = None,
         lanes: int | None = None,
+        max_bytes: int | None = None,
     ) -> None:
         """Calls `handler(claim, batch)` for each claim, until `stop` is set or the client is closed. When the handler
         returns, one request stores its batch, finishes the claim and takes the next one. If it raises, nothing is
@@ -108,13 +112,15 @@ class Group(NamedGroup):
             on_error: Called with the exception of a handler or a commit, and its claim; with None for a claim that the
                 group's limits refuse. What it raises stops the run. Default: the logger "weir".
             wait: Return when no handler is running and no events have come for so many seconds. Default: never.
-            topics, max, lease, from_, renew_for, delay, on_gap, order, lanes: As in claims().
+            topics, max, max_bytes, lease, from_, renew_for, delay, on_gap, order, lanes: As in claims().
 
         Raises:
             WeirError: Claims fail, as when the group was removed or no server responds for `reconnect` seconds. The
                 running handlers finish first.
         """
-        options = ClaimOptions(topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch=True)
+        options = ClaimOptions(
+            topics, max, lease, wait, from_, renew_for, delay, on_gap, order, lanes, prefetch=True, max_bytes=max_bytes
+        )
         if inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(on_error):
             raise Unawaited()
         workers = Workers(self, (Claim, Batch), options, Handlers(handler, on_error, stop), concurrency, _refuse_async)
@@ -137,6 +143,22 @@ class Group(NamedGroup):
             group.create("orders/**", order="key")
         """
         complete(self._create(topics, from_, order, lanes))
+
+    @checked
+    def set_topics(self, *topics: str, from_: Start | None = None, skip: bool = False) -> None:
+        """Gives the group these topics, or creates it with them at `from_`. If it is past retained events of a new
+        topic, the error is "conflict", unless `skip` allows that. Workers that name fewer topics log a warning, get no
+        events, and wait.
+
+        Example::
+
+            group.set_topics("orders/new", "orders/changed")
+        """
+        complete(self._set_topics(topics, from_, skip=skip))
+
+    def remove(self) -> None:
+        """Removes the group, but not its events. Its workers get "not-found"."""
+        complete(self._remove())
 
     @checked
     def set_order(self, order: Order | None, lanes: int | None = None) -> None:
@@ -175,6 +197,7 @@ class Group(NamedGroup):
         key: Name | None = None,
         reason: str | None = None,
         dry_run: bool = False,
+        partition: int | None = None,
     ) -> Replayed:
         """Hands the group's dead letters to its workers again, and returns the totals. Other readers do not see them.
         Each dead letter is replayed once, so the call can be repeated.
@@ -190,8 +213,11 @@ class Group(NamedGroup):
             key: Only events with this key.
             reason: Only dead letters whose reason contains this text.
             dry_run: Only count them, in `matched`.
+            partition: Of the dead-letter topic. Without it, `start` and `until` of a topic with several are positions.
         """
-        return complete(self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run))
+        return complete(
+            self._replay(start, until, topic=topic, key=key, reason=reason, dry_run=dry_run, partition=partition)
+        )
 
     @checked
     def resolve_waiting(self, cursor: str, action: WaitingAction) -> None:

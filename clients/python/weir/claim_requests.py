@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode
 from weir.errors import WeirError
 from weir.events import Gap, Published
 from weir.leases import names_group
-from weir.named_group import NamedGroup, Order, order_members
+from weir.named_group import NamedGroup, Order, order_members, whole_number
 from weir.outgoing import Outgoing
 from weir.session import decoded
 from weir.transport import ANSWER_S, Answer, Request
@@ -42,6 +42,7 @@ class ClaimOptions:
     order: Order | None = None
     lanes: int | None = None
     prefetch: bool = False
+    max_bytes: int | None = None
 
 
 class ClaimRequests:
@@ -53,6 +54,9 @@ class ClaimRequests:
         self._leases = group._leases
         self._options = options
         self._start: Query = [] if options.start is None else [("from", start_text(options.start))]
+        self._payloads: Query = [("data", "base64")]
+        if options.max_bytes is not None:
+            self._payloads.append(("max_bytes", whole_number(options.max_bytes, "max_bytes", 1)))
         self._ordering = order_members(options.order, options.lanes)
         if self._ordering and not options.topics:
             raise ValueError("order needs the topics of the group; without it, claims follow the group's own order")
@@ -79,7 +83,7 @@ class ClaimRequests:
     ) -> tuple[list[Published], Granted | None]:
         """Stores the batch. Returns its results, and the next claim if the broker had one."""
         options, session = self._options, self._leases.session
-        query: Query = [("next", options.count), ("next_lease", duration(options.lease_s)), ("data", "base64")]
+        query: Query = [("next", options.count), ("next_lease", duration(options.lease_s)), *self._payloads]
         try:
             answer = await session.send_batch(outgoing, progress, key, query=urlencode([*query, self._id_parameter()]))
         except BaseException as error:
@@ -100,7 +104,7 @@ class ClaimRequests:
             self._is_in_doubt = False
 
     def _claim_query(self) -> Query:
-        return [("max", self._options.count), ("lease", duration(self._options.lease_s)), ("data", "base64")]
+        return [("max", self._options.count), ("lease", duration(self._options.lease_s)), *self._payloads]
 
     def _id_parameter(self) -> tuple[str, str]:
         self._claim_id = self._claim_id or uuid.uuid4().hex

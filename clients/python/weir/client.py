@@ -5,31 +5,32 @@ import contextlib
 import inspect
 import sys
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from types import TracebackType
 from typing import Any
 
 from weir.arguments import checked
 from weir.blocking import BlockingTransport, complete
 from weir.blocking_groups import Batch, Group
+from weir.blocking_subscription import Subscription
 from weir.blocking_table import Table
-from weir.events import Event, Notice, OutgoingEvent, Published, tombstone_of
-from weir.filters import OneOf, filter_query
+from weir.events import Event, OutgoingEvent, Published, tombstone_of
+from weir.filters import OneOf, OneOfKeys, consistency_query, filter_query
+from weir.ids import IdInfo, cancel_event, claim_id, find_id, id_request, release_id
 from weir.keys import key_request, latest_event
 from weir.leases import Leases
 from weir.outgoing import Outgoing
 from weir.pages import Page, PageOrder, PageQuery
 from weir.producer import QUEUE_BYTES, Producer
-from weir.removal import Removal
+from weir.removal import Removal, RemovedEvents, removal_terms
 from weir.renewal import RETRY_S
 from weir.rows import OnChange, OnLive
-from weir.scheduled import cancel_event, cancel_request
 from weir.session import Session, any_request, sessions
 from weir.settings import Settings
 from weir.subscription import Reader
 from weir.tokens import FilePath
 from weir.transport import Answer
-from weir.values import Delay, Moment, Name, Start
+from weir.values import Delay, Key, Moment, Name, Start
 
 # The clients that have something to give back if the program exits without closing them.
 _busy: set[Leases] = set()
@@ -138,6 +139,7 @@ class Client:
         replace: bool = False,
         ttl: Delay | None = None,
         last: bool = False,
+        partition: int | None = None,
     ) -> Published:
         """Stores an event and returns where it is. Retries are idempotent, so a lost response does not store it twice.
 
@@ -156,6 +158,7 @@ class Client:
             content_type: Default: by the type of `data`. Text is encoded in the charset that it names. With a JSON
                 type, text and bytes must be JSON already.
             expect: Store the event only if this is the topic's next offset; otherwise ExpectationFailedError.
+            partition: Whose next offset `expect` is, if the topic has several.
             delay: Deliver the event after so many seconds, or a timedelta, up to 366 days. The result is `scheduled`,
                 and has no offset.
             deliver_at: The same for a point in time: an aware datetime, or RFC 3339 text.
@@ -170,7 +173,7 @@ class Client:
         event = OutgoingEvent(
             data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
         )
-        return complete(self._session.store(Outgoing.one(topic, event, expect)))[0]
+        return complete(self._session.store(Outgoing.one(topic, event, expect, partition)))[0]
 
     @checked
     def publish_all(self, topic: str, events: Iterable[Any]) -> list[Published]:
@@ -183,7 +186,9 @@ class Client:
         return complete(self._session.store(Outgoing.all(topic, events)))
 
     @checked
-    def get_key(self, topic: str, key: Name, *, linear: bool = False) -> Event | None:
+    def get_key(
+        self, topic: str, key: Key, *, linear: bool = False, stale: bool = False, min_position: int | None = None
+    ) -> Event | None:
         """Returns the latest event of a key, or None if it has none or is deleted.
 
         Example::
@@ -193,13 +198,25 @@ class Client:
 
         Args:
             key: "" stands for the events without a key.
-            linear: The result reflects every write that was acknowledged before the call. Default: this client's.
+            linear, stale, min_position: As in read().
         """
-        return complete(latest_event(self._session, key_request(topic, key, linear=linear)))
+        return complete(
+            latest_event(
+                self._session, key_request(topic, key, consistency_query(min_position, linear=linear, stale=stale))
+            )
+        )
 
     @checked
     def delete_key(
-        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None, expect: int | None = None
+        self,
+        topic: str,
+        key: Key,
+        *,
+        id: Name | None = None,
+        source: Name | None = None,
+        expect: int | None = None,
+        partition: int | None = None,
+        last: bool = False,
     ) -> Published:
         """Deletes a key, which need not exist, by publishing a tombstone. The other arguments are those of publish().
 
@@ -207,7 +224,9 @@ class Client:
 
             client.delete_key("prices", "tea")
         """
-        return complete(self._session.store(Outgoing.one(topic, tombstone_of(key, id, source), expect)))[0]
+        return complete(
+            self._session.store(Outgoing.one(topic, tombstone_of(key, id, source, last=last), expect, partition))
+        )[0]
 
     @checked
     def remove_events(
@@ -216,11 +235,15 @@ class Client:
         *,
         offset: int | None = None,
         partition: int | None = None,
-        key: Name | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
+        headers: Mapping[str, OneOf] | None = None,
         dry_run: bool = False,
-    ) -> int:
-        """Removes the event at an offset, or all events of a key, and returns how many. It is safe to retry; the events
-        of a request whose response was lost are not counted. It does not wait for publishes in flight.
+        keep_current: bool = False,
+    ) -> RemovedEvents:
+        """Removes the event at an offset, or all that read() returns for this topic or pattern and these filters, and
+        weir's own copies of them. Returns how many events. It is safe to retry; the events of a request whose response
+        was lost may not be counted. It does not wait for producers.
 
         Example::
 
@@ -229,11 +252,11 @@ class Client:
         Args:
             partition: Of the offset. Required if the topic has several.
             dry_run: Only count the events.
-
-        Raises:
-            WeirError: "conflict" for the latest event of a key in a compacted topic.
+            keep_current: In a compacted topic, keep the latest event of each key, which is otherwise a "conflict".
         """
-        return complete(Removal(topic, offset, partition, key, dry_run=dry_run).run(self._session))
+        terms = removal_terms(key, headers, source)
+        removal = Removal(topic, offset, partition, terms, dry_run=dry_run, keep_current=keep_current)
+        return complete(removal.run(self._session))
 
     @checked
     def cancel(self, topic: str, id: Name, *, source: Name | None = None) -> bool:
@@ -249,7 +272,7 @@ class Client:
             WeirError: "conflict" if the topic ignores ids, "id-claimed" if the id is claimed. "outcome-unknown" if a
                 response was lost and the retry found nothing to cancel.
         """
-        return complete(cancel_event(self._session, cancel_request(topic, id, source)))
+        return complete(cancel_event(self._session, id_request("DELETE", topic, id, source=source)))
 
     @checked
     def producer(self, *, timeout: float | None = None, queue_bytes: int = QUEUE_BYTES) -> Producer:
@@ -275,6 +298,29 @@ class Client:
         return producer
 
     @checked
+    def find_id(self, topic: str, id: Name, *, source: Name | None = None) -> IdInfo | None:
+        """Returns where the event of an id is, or who has claimed it; None if the topic does not know the id."""
+        return complete(find_id(self._session, topic, id, source))
+
+    @checked
+    def claim_id(
+        self, topic: str, id: Name, *, owner: Name | None = None, lease: Delay | None = None, source: Name | None = None
+    ) -> IdInfo:
+        """Claims an id without an event, as a lock or an idempotency record. If the result `is_own`, its `owner`, by
+        default a new name, extends the claim by the same call, and makes it permanent by one without `lease`.
+
+        Example::
+
+            is_first = client.claim_id("mails", "welcome-7", lease=30).is_own
+        """
+        return complete(claim_id(self._session, topic, id, source, owner, lease))
+
+    @checked
+    def release_id(self, topic: str, id: Name, owner: Name, *, source: Name | None = None) -> None:
+        """Ends the claim of this owner. If the id has another, or an event, the error has the status 409."""
+        complete(release_id(self._session, topic, id, source, owner))
+
+    @checked
     def batch(self, *, idempotency_key: Name | None = None) -> "Batch":
         """Collects events for several topics. They are stored atomically at the end of the `with` block.
 
@@ -297,10 +343,16 @@ class Client:
         from_: Start | None = None,
         order: PageOrder = "asc",
         limit: int = 1000,
-        key: OneOf | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
         headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
+        until: Start | None = None,
+        max_bytes: int | None = None,
+        wait: float = 0.0,
         linear: bool = False,
+        stale: bool = False,
+        min_position: int | None = None,
     ) -> Page:
         """Returns one page of stored events. Forward, it raises GapError if events were removed unread.
 
@@ -313,12 +365,18 @@ class Client:
             from_: An offset, a time, or the `next` of a page. Default: the oldest event, or with "desc" the newest.
             order: "desc" for the newest event first.
             limit: A page may end before that, as it does at 1 MiB.
-            key: Only events with this key, or with one of up to 64.
+            key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Set it to page from an offset in a topic that has several.
+            until: The last offset, cursor or time to read.
+            max_bytes: The most bytes of payload.
+            wait: If there is no event yet, wait for so many seconds, up to 300.
             linear: The result reflects every write that was acknowledged before the call. Default: this client's.
+            stale: A member that is cut off from the leader responds too; the result then `is_stale`.
+            min_position: Only a member that has applied this position responds.
         """
-        query = PageQuery(topics, from_, order, limit, filter_query(key, headers), partition, linear=linear)
+        terms = filter_query(key, headers, source) + consistency_query(min_position, linear=linear, stale=stale)
+        query = PageQuery(topics, from_, order, limit, terms, partition, until=until, max_bytes=max_bytes, wait_s=wait)
         return complete(query.read(self._session))
 
     @checked
@@ -327,10 +385,12 @@ class Client:
         *topics: str,
         from_: Start = "latest",
         until: Start | None = None,
-        key: OneOf | None = None,
+        key: OneOfKeys | None = None,
+        source: OneOf | None = None,
         headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
-    ) -> "Subscription":
+        removals: bool = False,
+    ) -> Subscription:
         """Reads topics and patterns, up to `until` if it has one. The loop over a single topic otherwise ends when
         that is closed.
 
@@ -344,11 +404,13 @@ class Client:
                 timedelta for that long ago. "state": the latest event of each key that is not deleted, then changes.
             until: The loop ends after this offset, cursor, datetime or timedelta. "latest": after the last event that
                 exists when it begins. It ends only when the broker has said that all were sent.
-            key: Only events with this key, or with one of up to 64.
+            key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
             partition: Only this partition of a single topic. Without it, an offset is one of partition 0.
+            removals: notices() also has Retracted for events that are removed, and Removed for each topic.
         """
-        return Subscription(Reader(self._session, topics, from_, filter_query(key, headers), partition, until))
+        terms = filter_query(key, headers, source)
+        return Subscription(Reader(self._session, topics, from_, terms, partition, until, removals=removals))
 
     @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
@@ -367,7 +429,7 @@ class Client:
         The first calls run on the thread that begins the `with` block, all others on the table's own.
         An exception in a callback stops the table.
         """
-        return Table(Reader(self._session, topics, "state"), on_change, on_live, self._session.timeout_s)
+        return Table(Reader(self._session, topics, "state", removals=True), on_change, on_live, self._session.timeout_s)
 
     @checked
     def group(self, name: str) -> "Group":
@@ -401,49 +463,3 @@ class Client:
             leader = client.request("GET", "/v1/cluster").json()["leader"]
         """
         return complete(self._session.call_any(any_request(method, path, body, headers, repeatable), timeout))
-
-
-class Subscription:
-    """Iterates over events, across lost connections, each event once. Raises GapError if events were removed before
-    they were read; the next iteration resumes after them.
-
-    A `with` block connects at its beginning and disconnects at its end. Without one, the first iteration connects, and
-    the connection ends when the subscription is dropped.
-    """
-
-    def __init__(self, reader: Reader) -> None:
-        self._reader = reader
-
-    def __enter__(self) -> "Subscription":
-        self.subscribed()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-    def __iter__(self) -> Iterator[Event]:
-        return self
-
-    def __next__(self) -> Event:
-        event = complete(self._reader.next_event())
-        if event is None:
-            raise StopIteration
-        return event
-
-    def subscribed(self) -> None:
-        """Connects, and returns once the broker has the subscription. It then misses no event that is published."""
-        complete(self._reader.open())
-
-    def notices(self) -> Iterator[Notice]:
-        """Iterates over everything that happens: Event, Gap, Removed, CaughtUp, Lost and Resumed."""
-        while notice := complete(self._reader.next()):
-            yield notice
-
-    @property
-    def cursor(self) -> str:
-        """Everything up to here has been delivered; empty before the first event."""
-        return self._reader.cursor
-
-    def close(self) -> None:
-        """Ends the loop over this subscription. Any thread or a signal handler may call this."""
-        self._reader.close()

@@ -96,6 +96,11 @@ def closed() -> WeirError:
     return WeirError("closed", "the client is closed")
 
 
+def is_absence(error: WeirError) -> bool:
+    """Whether a key or an id does not exist. A wrong path in the server's address is not-found too."""
+    return error.code == "not-found" and error.problem.get("reason") != "unknown-route"
+
+
 def bad_answer(cause: Exception, status: int) -> WeirError:
     return WeirError("bad-answer", f"the server does not answer like a broker ({cause!r})", status=status)
 

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from weir.traces import trace_of
-from weir.values import Delay, Moment, Name, timedelta_of
+from weir.values import Delay, Key, Moment, Name, key_of, timedelta_of
 
 JSON = "application/json"
 TEXT = "text/plain"
@@ -53,8 +53,11 @@ class OutgoingEvent:
     last: bool = False
 
 
-def tombstone_of(key: Name, event_id: Name | None, source: Name | None) -> OutgoingEvent:
-    return OutgoingEvent(None, event_id, source, key, tombstone=True)
+def tombstone_of(key: Key, event_id: Name | None, source: Name | None, *, last: bool = False) -> OutgoingEvent:
+    given = key_of(key)
+    if isinstance(given, bytes):
+        return OutgoingEvent(None, event_id, source, tombstone=True, key_bytes=given, last=last)
+    return OutgoingEvent(None, event_id, source, given, tombstone=True, last=last)
 
 
 @dataclass(frozen=True)
@@ -134,6 +137,7 @@ class Event:
     last: bool = False  #: the event has closed its topic
     ttl: timedelta | None = None  #: its key is deleted after this time, unless a later event has that key
     batch: BatchPart | None = None  #: if it was stored atomically with others
+    is_stale: bool = False  #: of get_key(): its member may lack a later event
 
     @property
     def data(self) -> Any:
@@ -147,6 +151,23 @@ class Event:
     def trace(self) -> dict[str, str]:
         """Its W3C trace context, if any: an event that is published with `headers=event.trace` continues the trace."""
         return trace_of(self.headers)
+
+    def copy(self) -> OutgoingEvent:
+        """Returns an event for publish_all() with the same bytes, id, key, headers and marks."""
+        return OutgoingEvent(
+            None if self.tombstone else self.raw,
+            self.id,
+            self.source,
+            self.key,
+            None if self.raw_headers else self.headers,
+            None if self.tombstone else self.content_type,
+            tombstone=self.tombstone,
+            created=self.created,
+            key_bytes=self.key_bytes,
+            raw_headers=self.raw_headers,
+            ttl=self.ttl,
+            last=self.last,
+        )
 
     def _decode(self) -> Any:
         if is_json(self.content_type):
@@ -206,7 +227,7 @@ class Gap:
 
     missing: Mapping[str, Any]
     cursor: str = ""  #: where a subscription resumes
-    cause: str = "unknown"  #: or "retention", "compaction", or "deleted" or "expired" with their topic
+    cause: str = "unknown"  #: or "retention", "compaction", "deleted", "expired", or "removals": notices are missing
     detail: str = ""  #: all of it in a sentence
 
     @classmethod
@@ -230,11 +251,23 @@ class Gap:
 
 @dataclass(frozen=True)
 class Removed:
-    """The only topic of a subscription was removed. The subscription continues: if the name is used again, its events
-    follow, and their offsets may begin at 0."""
+    """The only topic of a subscription was removed, or with `removals` any of its topics. The subscription continues:
+    if the name is used again, its events follow, and their offsets may begin at 0."""
 
     topic: str
     cause: str  #: "deleted" or "expired"
+    cursor: str = field(default="", compare=False)
+
+
+@dataclass(frozen=True)
+class Retracted:
+    """These events were removed. The notice may come twice, or name events that were never delivered."""
+
+    topic: str
+    offsets: Sequence[int]
+    positions: Sequence[int]
+    partition: int = 0
+    cursor: str = ""
 
 
 @dataclass(frozen=True)
@@ -259,4 +292,4 @@ class Resumed:
     server: str
 
 
-Notice = Event | Gap | Removed | CaughtUp | Lost | Resumed
+Notice = Event | Gap | Removed | Retracted | CaughtUp | Lost | Resumed

@@ -79,6 +79,15 @@ class Claimed:
             error.add_note(note)
 
 
+def covers(named: str, pattern: str) -> bool:
+    """Whether `named` matches every topic that `pattern` does."""
+    wide, narrow = (text.replace("+", "*").replace("#", "**").split("/") for text in (named, pattern))
+    is_as_deep = len(narrow) >= len(wide) if wide[-1] == "**" else len(narrow) == len(wide)
+    return is_as_deep and all(
+        own in ("**", other) or (own == "*" and other != "**") for own, other in zip(wide, narrow)
+    )
+
+
 C = TypeVar("C", bound=Claimed)
 
 
@@ -254,15 +263,35 @@ class Claimer(Generic[C]):
         end = math.inf if wait_s is None else time.monotonic() + max(wait_s, wait_at_least_s)
         while not self._is_stopping():
             began = time.monotonic()
-            granted = await self._requests.claim(min(WAIT_S, end - began), lambda: not self._is_stopping())
+            granted = await self._ask(min(WAIT_S, end - began))
             if granted is not None:
                 await self._receive(granted, time.monotonic() - began - WAIT_S)
             if self._ahead is not None or (granted is None and time.monotonic() >= end):
                 return
 
+    async def _ask(self, wait_s: float) -> Granted | None:
+        """A worker that names only some of its group's topics gets nothing, and waits to be replaced."""
+        try:
+            granted = await self._requests.claim(wait_s, lambda: not self._is_stopping())
+        except WeirError as error:
+            if error.code != "more-topics":
+                raise
+            if not self._group._has_more_topics:
+                self._group._has_more_topics = True
+                LOG.warning("this worker gets no events of group %s: %s", self._group.name, error.detail)
+            await self._group._session.pause(max(wait_s, 0.0))
+            return None
+        self._group._has_more_topics = False
+        return granted
+
     async def _receive(self, granted: Granted, late_s: float) -> None:
         self._renew_until = time.monotonic() + self._options.renew_for_s
         self._ahead = claim = self._claim_of(granted)
+        named = self._options.topics
+        if named and not all(any(covers(one, pattern) for one in named) for pattern in granted.get("patterns", ())):
+            self._group._confirm((), {})  # the next claim names its topics again
+            await self._release_ahead()
+            return
         # After retries, the lease may be that of the first try, and may end before its first regular renewal.
         is_late = late_s > self._options.lease_s / RENEWALS and self._options.renew_for_s > 0
         if is_late and not await self._renew(claim):

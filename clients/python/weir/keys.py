@@ -1,33 +1,34 @@
 """The latest event of one key."""
 
+import dataclasses
 from urllib.parse import quote, urlencode
 
-from weir.errors import WeirError
+from weir.errors import WeirError, is_absence
 from weir.events import Event
+from weir.filters import Terms
 from weir.session import Session, decoded
 from weir.transport import Request
-from weir.values import Name, name_text
+from weir.values import Key, key_of
 
 
-def key_request(topic: str, key: Name, *, linear: bool) -> Request:
-    query = {"data": "base64"}
-    if text := name_text(key, "key"):
-        query["key"] = text
-    if linear:
-        query["consistency"] = "linear"
+def key_request(topic: str, key: Key, consistency: Terms) -> Request:
+    given = key_of(key)
+    query: Terms = [("data", "base64"), *([("key", given)] if given else []), *consistency]
+    text = given if isinstance(given, str) else ""
     return Request(
         "GET",
         f"/v1/keys/{quote(topic)}?{urlencode(query, quote_via=quote)}",
-        takes_timeout=linear,
+        takes_timeout=("consistency", "linear") in consistency,
         is_named_by=lambda response: (response["topic"], response.get("key", "")) == (topic, text),
     )
 
 
 async def latest_event(session: Session, request: Request) -> Event | None:
     try:
-        return decoded(await session.call(request), Event.from_json)
+        answer = await session.call(request)
     except WeirError as error:
-        # A wrong path in the server's address is not-found too.
-        if error.code != "not-found" or error.problem.get("reason") == "unknown-route":
-            raise
-        return None
+        if is_absence(error):
+            return None
+        raise
+    event = decoded(answer, Event.from_json)
+    return dataclasses.replace(event, is_stale=True) if answer.headers.get("weir-stale") == "true" else event

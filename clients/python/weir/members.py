@@ -4,13 +4,26 @@ import time
 from collections.abc import Sequence
 
 from weir.addresses import Address, parse_address
-from weir.transport import Answer
+from weir.errors import problem_in
+from weir.transport import Answer, NotSent
 from weir.written import Written
 
 # More members than a cluster can have.
 MEMBERS_MAX = 64
 # Members are learned again after this time, so that a client outlives the replacement of all of them.
 LEARN_EVERY_S = 60.0
+
+
+class OtherCluster(NotSent):
+    """The server belongs to another cluster than the one that the client keeps to."""
+
+    def __init__(self) -> None:
+        super().__init__("it belongs to another cluster")
+
+
+def check_cluster(answer: Answer) -> None:
+    if answer.status == 503 and problem_in(answer.body).get("reason") == "other-cluster":
+        raise OtherCluster()
 
 
 class Members:
@@ -27,6 +40,8 @@ class Members:
         self.all = self._given
         self.current = given[0]
         self.written = Written()
+        self.cluster_id = ""  #: of the cluster that the client keeps to; empty until a member has named it
+        self.only_others_since: float | None = None  #: since when only other clusters have responded
 
     def after(self, server: Address) -> Address:
         """Returns the server to try next."""
@@ -63,12 +78,26 @@ class Members:
         """The server failed. The next request to it begins with the list, which tells soon whether it is back."""
         self._learned.pop(server, None)
 
+    def forget_cluster(self) -> None:
+        """The next cluster that responds becomes the client's."""
+        self.cluster_id = ""
+        self._learned = {}
+
     def learn(self, answer: Answer) -> None:
-        """Takes the members from an answer of /v1/cluster. Any other answer changes nothing."""
+        """Takes the members from an answer of /v1/cluster. Any other answer changes nothing. Raises OtherCluster."""
+        check_cluster(answer)
         try:
-            listed = [self._as_given(parsed(member["http"])) for member in answer.json()["members"]]
+            cluster = answer.json()
+            listed = [self._as_given(parsed(member["http"])) for member in cluster["members"]]
         except (ValueError, KeyError, TypeError):
             return
+        cluster_id = cluster.get("cluster_id") or ""
+        self.cluster_id = self.cluster_id or cluster_id
+        if cluster_id != self.cluster_id:
+            if cluster_id:
+                raise OtherCluster()
+            return  # a node without a cluster does not know the members of this one
+        self.only_others_since = None
         allowed = [server for server in listed if server and (server.encrypted or not self._only_encrypted)]
         self.all = tuple(dict.fromkeys((*self._given, *allowed)))[:MEMBERS_MAX]
 

@@ -57,6 +57,7 @@ class NamedGroup:
         # Claims do not name these topics again, so they never bring back a group that was removed.
         self._created_with: set[str] = set()
         self._ordering: Mapping[str, str | int] = {}  # its order and lanes, as far as a broker has confirmed them
+        self._has_more_topics = False  # than its workers name, which was logged
 
     async def _put(self, members: Mapping[str, Any], **options: Any) -> str:
         """Returns the cursor after which the group continues."""
@@ -67,6 +68,15 @@ class NamedGroup:
         place = {} if start is None else {"cursor": start_text(start)}
         await self._put({"patterns": topics, **place, **ordering}, headers={"If-None-Match": "*"})
         self._confirm(topics, ordering)
+
+    async def _set_topics(self, topics: Sequence[str], start: Start | None, *, skip: bool) -> None:
+        place = {} if start is None else {"from": start_text(start)}
+        await self._put({"patterns": topics, **place, **({"skip": True} if skip else {})})
+        self._confirm(topics, {})
+
+    async def _remove(self) -> None:
+        path = f"/v1/groups/{quote(self.name, safe='')}"
+        await self._session.call(Request("DELETE", path, repeatable=False, takes_timeout=True))
 
     def _confirm(self, topics: Sequence[str], ordering: Mapping[str, str | int]) -> None:
         self._created_with = set(topics)
@@ -114,6 +124,7 @@ class NamedGroup:
         key: Name | None,
         reason: str | None,
         dry_run: bool,
+        partition: int | None,
     ) -> Replayed:
         texts = {"topic": topic, "key": key, "reason": reason, "dry_run": "true" if dry_run else None}
         query: dict[str, str | int] = {name: name_text(text, name) for name, text in texts.items() if text is not None}
@@ -121,6 +132,8 @@ class NamedGroup:
             query["from"] = whole_number(start, "start", 0)
         if until is not None:
             query["until"] = whole_number(until, "until", 0)
+        if partition is not None:
+            query["partition"] = whole_number(partition, "partition", 0)
         totals = Replayed()
         while True:
             totals, rest = await self._replay_page(query, totals)

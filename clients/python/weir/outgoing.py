@@ -45,6 +45,7 @@ class Encoded:
     is_id_generated: bool
     size: int  #: of the payload
     json: bytes  #: an element of `publish` in POST /v1/batch
+    key: object = None  #: as it was given
 
 
 def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
@@ -63,12 +64,13 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
     if headers := headers_of(event):
         head += f',"headers":{ascii_json(headers)}'
     head += schedule_member(event) + mark_members(event) + record_members(event)
+    key = event.key_bytes or event.key
     if event.tombstone:
-        return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode())
+        return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), key)
     head += f',"content_type":{ascii_json(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
-    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data))
+    return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), key)
 
 
 def headers_of(event: OutgoingEvent) -> dict[str, str]:
@@ -147,15 +149,17 @@ class Outgoing:
         self.events: list[Encoded] = []
         self.size = 0  #: of all payloads
         self.encoded_size = 0  #: of the events in the body
-        self.expect: dict[str, int] = {}
+        self.expect: dict[str, tuple[int, int]] = {}  #: the next offset, and its partition
         self.closes: set[str] = set()  #: the topics whose last event is among them
 
     @classmethod
-    def one(cls, topic: str, event: OutgoingEvent, expect: int | None) -> "Outgoing":
+    def one(cls, topic: str, event: OutgoingEvent, expect: int | None, partition: int | None = None) -> "Outgoing":
         outgoing = cls()
         outgoing.add(topic, event)
         if expect is not None:
-            outgoing.expect[topic] = expect
+            outgoing.expect[topic] = expect, partition or 0
+        elif partition is not None:
+            raise ValueError("partition goes with expect; an event's own partition follows from its key")
         return outgoing
 
     @classmethod
@@ -198,7 +202,10 @@ class Outgoing:
         if commit:
             members.append(b'"commit":' + json.dumps(commit).encode())
         if self.expect:
-            expect = {topic: {"next": offset} for topic, offset in self.expect.items()}
+            expect = {
+                topic: {"next": offset} | ({"partition": partition} if partition else {})
+                for topic, (offset, partition) in self.expect.items()
+            }
             members.append(b'"expect":' + json.dumps(expect).encode())
         return b"{%b}" % b",".join(members)
 

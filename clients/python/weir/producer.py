@@ -22,7 +22,7 @@ from weir.publish_queue import Call, Outcome, PublishQueue
 from weir.receipts import Failures, Receipt
 from weir.sending import send
 from weir.session import Session
-from weir.values import Delay, Moment, Name
+from weir.values import Delay, Key, Moment, Name
 
 # Several full batches, so that the sender always finds one.
 QUEUE_BYTES = 32 * 1024 * 1024
@@ -88,6 +88,7 @@ class Producer:
         replace: bool = False,
         ttl: Delay | None = None,
         last: bool = False,
+        partition: int | None = None,
     ) -> Future[Published]:
         """Encodes and queues an event, with the arguments of Client.publish(). Blocks while the queue is full.
 
@@ -105,14 +106,14 @@ class Producer:
         event = OutgoingEvent(
             data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
         )
-        return self._sender.get().publish(Outgoing.one(topic, event, expect))
+        return self._sender.get().publish(Outgoing.one(topic, event, expect, partition))
 
     @checked
     def delete_key(
-        self, topic: str, key: Name, *, id: Name | None = None, source: Name | None = None
+        self, topic: str, key: Key, *, id: Name | None = None, source: Name | None = None, last: bool = False
     ) -> Future[Published]:
         """Queues a tombstone as publish() queues an event, with the arguments of Client.delete_key()."""
-        return self._sender.get().publish(Outgoing.one(topic, tombstone_of(key, id, source), None))
+        return self._sender.get().publish(Outgoing.one(topic, tombstone_of(key, id, source, last=last), None))
 
     @checked
     def flush(self, timeout: float | None = None) -> None:

@@ -13,6 +13,7 @@ from weir.batch_size import EVENTS_MAX, FIRST_BYTES, BatchSize
 from weir.errors import WeirError
 from weir.events import Published
 from weir.outgoing import Outgoing
+from weir.values import key_of
 
 F = TypeVar("F")
 
@@ -68,6 +69,8 @@ class PublishQueue(Generic[F]):
 
     def __init__(self, timeout_s: float, *, has_token: bool = False) -> None:
         self.size = 0  #: of the encoded events of all calls
+        #: The topics and keys of the removals in progress, by ticket. Later calls with one of them wait.
+        self.fences: dict[int, set[tuple[str, str | bytes]]] = {}
         self._timeout_s = timeout_s
         self._calls: dict[int, Call[F]] = {}
         self._last_ticket = -1
@@ -125,6 +128,8 @@ class PublishQueue(Generic[F]):
         for call in calls:
             if not call.outgoing.events:
                 continue
+            if self.fences and self._is_behind_fence(call):
+                break
             batch.is_full = bool(batch.calls) and not self._has_room(call, batch)
             if batch.is_full or (batch.calls and not self._may_join(call, batch, topics)):
                 break
@@ -138,6 +143,14 @@ class PublishQueue(Generic[F]):
         is_plain = 1 < len(batch.calls) == len(batch.outgoing.events) and not batch.outgoing.expect
         batch.is_atomic = not is_plain
         return batch if batch.calls else None
+
+    def is_fenced_off(self) -> bool:
+        """Whether the first call waits for a removal."""
+        return any(map(self._is_behind_fence, itertools.islice(self._calls.values(), 1)))
+
+    def _is_behind_fence(self, call: Call[F]) -> bool:
+        keys = {(event.topic, key_of(event.key)) for event in call.outgoing.events if event.key is not None}
+        return any(ticket < call.ticket and not keys.isdisjoint(fence) for ticket, fence in self.fences.items())
 
     def _has_room(self, call: Call[F], batch: SharedBatch[F]) -> bool:
         return (

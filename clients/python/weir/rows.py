@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from weir.errors import EpochChangedError, closed
-from weir.events import CaughtUp, Event, Gap, Lost, Removed
+from weir.events import CaughtUp, Event, Gap, Lost, Removed, Retracted
 from weir.leases import LOG
 from weir.process import Owner
 from weir.subscription import Reader
-from weir.values import Name, name_text
+from weir.values import Key, key_of
 
 T = TypeVar("T")
 #: A topic and a key.
-Row = tuple[str, Name | bytes]
+Row = tuple[str, Key]
 
 
 @dataclass(frozen=True)
@@ -32,19 +32,38 @@ OnChange = Callable[[list[Change]], object]
 OnLive = Callable[[bool], object]
 
 
-def key_of(event: Event) -> str | bytes:
+def row_key(event: Event) -> str | bytes:
     return event.key_bytes or event.key or ""
 
 
-def apply(rows: dict[Row, Event], event: Event) -> Change | None:
-    """Returns nothing for the tombstone of an unknown key."""
-    row = event.topic, key_of(event)
-    previous = rows.get(row)
-    if event.tombstone:
-        rows.pop(row, None)
-        return Change(*row, None, previous) if previous else None
-    rows[row] = event
-    return Change(*row, event, previous)
+class State:
+    """The rows, and which of them each topic has."""
+
+    def __init__(self) -> None:
+        self.rows: dict[Row, Event] = {}
+        self._keys: dict[str, set[str | bytes]] = {}
+
+    def apply(self, event: Event) -> list[Change]:
+        """Returns no change for the tombstone of an unknown key."""
+        topic, key = event.topic, row_key(event)
+        previous = self.rows.get((topic, key))
+        if not event.tombstone:
+            self.rows[topic, key] = event
+            self._keys.setdefault(topic, set()).add(key)
+            return [Change(topic, key, event, previous)]
+        if previous is None:
+            return []
+        del self.rows[topic, key]
+        self._keys[topic].remove(key)
+        if not self._keys[topic]:
+            del self._keys[topic]
+        return [Change(topic, key, None, previous)]
+
+    def remove_topic(self, topic: str) -> list[Change]:
+        events = sorted(
+            (self.rows.pop((topic, key)) for key in self._keys.pop(topic, ())), key=lambda one: one.position
+        )
+        return [Change(topic, row_key(event), None, event) for event in events]
 
 
 def identity_of(event: Event) -> tuple[object, ...]:
@@ -53,11 +72,11 @@ def identity_of(event: Event) -> tuple[object, ...]:
 
 
 def changes_between(before: Mapping[Row, Event], after: Mapping[Row, Event]) -> list[Change]:
-    changes = [Change(old.topic, key_of(old), None, old) for row, old in before.items() if row not in after]
+    changes = [Change(old.topic, row_key(old), None, old) for row, old in before.items() if row not in after]
     for row, event in after.items():
         previous = before.get(row)
         if previous is None or identity_of(previous) != identity_of(event):
-            changes.append(Change(event.topic, key_of(event), event, previous))
+            changes.append(Change(event.topic, row_key(event), event, previous))
     return changes
 
 
@@ -74,8 +93,9 @@ class Rows(Mapping[Row, Event]):
         self._on_change = on_change
         self._on_live = on_live
         self._owner = Owner("table")
-        self._rows: dict[Row, Event] | None = None  # set once the state is loaded
-        self._loading: dict[Row, Event] | None = {}  # the next rows, while the state loads
+        self._state: State | None = None  # set once it is loaded
+        self._loading: State | None = State()  # the next one, while it loads
+        self._has_retractions = False  # events were removed since the load began
         self._was_opened = False
         self._is_live = False
         self._error: Exception | None = None
@@ -83,7 +103,7 @@ class Rows(Mapping[Row, Event]):
     def __getitem__(self, row: Row) -> Event:
         if not isinstance(row, tuple) or len(row) != 2:
             raise TypeError("a row is named by a topic and a key: table[topic, key]")
-        return self._current()[row[0], row[1] if isinstance(row[1], bytes) else name_text(row[1], "key")]
+        return self._current()[row[0], key_of(row[1])]
 
     def __iter__(self) -> Iterator[Row]:
         return iter(self._current().copy())
@@ -111,9 +131,9 @@ class Rows(Mapping[Row, Event]):
     def _current(self) -> dict[Row, Event]:
         self._owner.take()
         self._raise_failure()
-        if self._rows is None:
+        if self._state is None:
             raise RuntimeError("the table is not loaded: use it in a `with` block")
-        return self._rows
+        return self._state.rows
 
     def _raise_failure(self) -> None:
         if self._error:
@@ -125,8 +145,8 @@ class Rows(Mapping[Row, Event]):
         self._was_opened = True
         self._owner.take()
         try:
-            while self._rows is None:
-                if not await self._step() and self._rows is None:
+            while self._state is None:
+                if not await self._step() and self._state is None:
                     raise closed()
         except BaseException:
             self.close()
@@ -152,35 +172,46 @@ class Rows(Mapping[Row, Event]):
         except EpochChangedError:
             await self._reload()
             return True
-        if isinstance(notice, Event):
+        if isinstance(notice, (Event, Removed)):
             await self._take(notice)
+        elif isinstance(notice, Retracted):
+            self._has_retractions = True
         elif isinstance(notice, CaughtUp):
             await self._swap()
-            await self._set_live(True)
-        elif isinstance(notice, (Gap, Removed)):
+            await self._set_live(not self._has_retractions)
+        elif isinstance(notice, Gap):
             await self._reload()
         elif isinstance(notice, Lost):
             await self._set_live(False)
         elif notice is None and self._reader.is_complete:
             await self._swap()
+        elif notice is None:
+            return False
+        # An earlier event may count again, also that of a key without a row, whose tombstone was removed. A load is
+        # finished first, or a table would never be ready while removals go on.
+        if self._has_retractions and self._loading is None:
+            await self._reload()
+            return True
         return notice is not None
 
-    async def _take(self, event: Event) -> None:
-        if self._loading is not None:
-            apply(self._loading, event)
-        elif change := apply(self._current(), event):
-            await call(self._on_change, [change])
+    async def _take(self, notice: Event | Removed) -> None:
+        state = self._loading or self._state
+        assert state is not None
+        changes = state.apply(notice) if isinstance(notice, Event) else state.remove_topic(notice.topic)
+        if changes and self._loading is None:
+            await call(self._on_change, changes)
 
     async def _swap(self) -> None:
         if self._loading is None:
             return
-        changes, is_first = changes_between(self._rows or {}, self._loading), self._rows is None
-        self._rows, self._loading = self._loading, None
+        is_first = self._state is None
+        changes = changes_between(self._state.rows if self._state else {}, self._loading.rows)
+        self._state, self._loading = self._loading, None
         if changes or is_first:
             await call(self._on_change, changes)
 
     async def _reload(self) -> None:
-        self._loading = {}
+        self._loading, self._has_retractions = State(), False
         self._reader.restart()
         await self._set_live(False)
 

@@ -12,7 +12,7 @@ from urllib.parse import parse_qs, quote, urlsplit
 from weir.addresses import Address
 from weir.errors import WeirError, bad_answer, closed
 from weir.events import JSON, Published
-from weir.members import Members
+from weir.members import Members, check_cluster
 from weir.outgoing import Outgoing, encode
 from weir.settings import Settings
 from weir.tokens import Token
@@ -55,12 +55,15 @@ class Session:
                 if self.members.should_learn_from(tries.server):
                     await self._learn(tries, token)
                 patience = tries.patience()
-                response = await self._send(tries.server, told_to_hurry(request, patience.silence_s), token, patience)
+                hurried = told_to_hurry(request, patience.silence_s)
+                response = await self._send(tries.server, hurried, token, patience, tries.call_id)
                 if response.status < 300:
                     if tries.moved or redirections:
                         self.members.current = tries.server
+                    self.members.only_others_since = None
                     return response
                 answer = await whole(response, patience)
+                check_cluster(answer)
                 # That a new token is rejected too is final, unless a stalled link has let it expire on its way.
                 may_replace = answer.status == 401 and (not is_token_replaced or time.time() >= renew_at)
                 if may_replace and await self.token.replace(token, self.transport, tries):
@@ -105,15 +108,21 @@ class Session:
         if not request.is_wanted():
             raise closed()
 
-    async def _send(self, server: Address, request: Request, token: str, patience: Patience) -> Response:
+    async def _send(
+        self, server: Address, request: Request, token: str, patience: Patience, call_id: str = ""
+    ) -> Response:
         own = {"Accept-Encoding": "identity", "Weir-Request-Id": uuid.uuid4().hex}
         if token:
             own["Authorization"] = f"Bearer {token}"
+        if cluster_id := self.members.cluster_id:
+            own["Weir-Cluster"] = cluster_id
         if request.body:
             own["Content-Length"] = str(len(request.body))  # else a body in pieces would be chunked
         if request.has_own_traces:
             own |= OWN_TRACES
         headers = overridden(request.headers, own)
+        if call_id:  # a member that gets it again repeats its first response
+            headers = overridden({"Weir-Call-Id": call_id}, headers)
         if request.reads and READS_REPLICA.match(request.path) and (cursor := self.members.written.cursor):
             headers = overridden({"Weir-Min-Cursor": cursor}, headers)
         with untraced() if request.has_own_traces else contextlib.nullcontext():

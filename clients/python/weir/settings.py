@@ -26,10 +26,10 @@ class Settings:
         *,
         token_retry_s: float = RETRY_S,
     ) -> None:
-        server = server or bare(environment.get("WEIR_SERVER", "")) or dev_servers(environment) or DEFAULT_SERVER
+        server = server or variable(environment, "WEIR_SERVER") or dev_servers(environment) or DEFAULT_SERVER
         self.token_source = find_token(token, token_file, token_retry_s, environment)
         self.servers = parse_addresses(server, has_token=self.token_source.exists)
-        self.ca_file = ca_file or bare(environment.get("WEIR_CA", "")) or None
+        self.ca_file = ca_file or variable(environment, "WEIR_CA") or None
         plain = next((server for server in self.servers if not server.encrypted), None)
         if self.token_source.exists and plain and any(server.encrypted for server in self.servers):
             raise ValueError(f"the token is for https, so it cannot be shown to {plain.url}; name only https servers")
@@ -48,6 +48,10 @@ class Settings:
         return self._tls
 
 
+def variable(environment: Mapping[str, str], name: str) -> str:
+    return bare(environment.get(name, ""), name)
+
+
 def find_token(
     token: str | Callback | None, token_file: FilePath | None, retry_s: float, environment: Mapping[str, str]
 ) -> Token:
@@ -59,9 +63,9 @@ def find_token(
         return Token(checked(token, "token"))
     if token_file:
         return FileToken(token_file, "token_file")
-    if text := bare(environment.get("WEIR_TOKEN", "")):
+    if text := variable(environment, "WEIR_TOKEN"):
         return Token(checked(text, "WEIR_TOKEN"))
-    if path := bare(environment.get("WEIR_TOKEN_FILE", "")):
+    if path := variable(environment, "WEIR_TOKEN_FILE"):
         return FileToken(path, "WEIR_TOKEN_FILE")
     return Token()
 

@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
-from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed
+from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed, Retracted
 from weir.named_group import whole_number
 from weir.process import Owner
 from weir.session import Session
@@ -37,17 +37,20 @@ class Reader:
         session: Session,
         topics: Sequence[str],
         start: Start,
-        terms: Sequence[tuple[str, str]] = (),
+        terms: Sequence[tuple[str, str | bytes]] = (),
         partition: int | None = None,
         until: Start | None = None,
+        *,
+        removals: bool = False,
     ) -> None:
         if not topics:
             raise ValueError("name at least one topic or pattern, such as orders/**")
         self.cursor = ""  #: everything up to here has been delivered
         self._session = session
+        self._has_removals = removals
         self._owner = Owner("subscription")
         self._query = [("topic", topic) for topic in topics]
-        self._terms = terms  # of the filter
+        self._terms = [*terms, ("removals", "1")] if removals else terms  # what each stream is asked for
         self._partition = "" if partition is None else str(whole_number(partition, "partition", 0))
         self._start = start_text(start)
         self._until = None if until is None else Until(until)
@@ -90,6 +93,8 @@ class Reader:
 
     async def next_event(self) -> Event | None:
         """Returns the next event and raises GapError if some are missing before it."""
+        if self._has_removals:
+            raise TypeError("a subscription with removals=True is read with notices(), which has them")
         while notice := await self.next():
             if isinstance(notice, Event):
                 return notice
@@ -207,7 +212,12 @@ class Reader:
                 self._received = message.get("resume") or message.get("cursor") or self._received
                 self._ready.append(Gap.from_json(message, message["missing"], self._received))
             elif control == "removed":
-                self._ready.append(Removed(message["topic"], message["cause"]))
+                self._received = message.get("cursor") or self._received
+                self._ready.append(Removed(message["topic"], message["cause"], message.get("cursor") or ""))
+            elif control == "retracted":
+                self._received = message["cursor"] or self._received
+                place = message["offsets"], message["positions"], message.get("partition", 0)
+                self._ready.append(Retracted(message["topic"], *place, self._received))
             elif control == "finished":
                 self._is_finished = True
                 self._drop()

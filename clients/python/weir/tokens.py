@@ -93,7 +93,7 @@ def read_token(path: str, origin: str) -> str:
 def checked(text: object, origin: str) -> str:
     if not isinstance(text, str):
         raise TypeError(f"{origin} must be a str, not {type(text).__name__}")
-    token = bare(text)
+    token = bare(text, origin)
     if not token:
         raise ValueError(f"{origin} is empty; it must hold a token")
     if not all("!" <= character <= "~" for character in token):

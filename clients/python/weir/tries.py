@@ -4,11 +4,12 @@ import math
 import random
 import ssl
 import time
+import uuid
 from collections import Counter
 
 from weir.addresses import Address
 from weir.errors import WeirError, closed, error_of, problem_in
-from weir.members import Members
+from weir.members import Members, OtherCluster
 from weir.transport import CONNECT_S, Answer, Failure, Patience, Request
 
 # The pause after all servers were tried. It is short at first, because an election takes a few hundred milliseconds,
@@ -19,6 +20,8 @@ PAUSE_MAX_S = 1.0
 WAY_BACK_S = 0.25
 # These concern one server: the next one may take the request at once.
 ELSEWHERE = ("draining", "unfit")
+# Longer than a broker takes to restart, and shorter than a call's default timeout.
+RESTART_S = 5.0
 # The answer may have been lost behind the server that sent one of these.
 OUTCOME_UNKNOWN = (502, 504)
 # Waits double after each timeout, because a slow link, or an upload in the buffers of sockets, looks like silence. They
@@ -34,6 +37,7 @@ class Tries:
         self.server = members.current
         self._members = members
         self._request = request
+        self._call_id = ""
         self.begin(timeout_s)
         self._failed = 0
         self._pause_s = PAUSE_MIN_S
@@ -44,6 +48,9 @@ class Tries:
         self._may_be_done = False
         self._late_connections: Counter[Address] = Counter()  # by server, so that a dead one costs the others nothing
         self._late_responses = 0
+        # Whether each try met another cluster, since one did and the client's own has not responded.
+        self._detour: list[bool] = []
+        self._met_other = False
         self.limited_s = 0.0  #: the pauses that rate limits have asked for
 
     def begin(self, timeout_s: float) -> None:
@@ -58,6 +65,13 @@ class Tries:
     @property
     def may_be_done(self) -> bool:
         return self._may_be_done
+
+    @property
+    def call_id(self) -> str:
+        """Of a DELETE. It stays until a response comes, because a broker would repeat a 504 too."""
+        if self._request.method == "DELETE" and not self._call_id:
+            self._call_id = uuid.uuid4().hex
+        return self._call_id
 
     @property
     def is_wanted(self) -> bool:
@@ -88,6 +102,7 @@ class Tries:
 
     def not_sent(self, reason: object) -> None:
         self._late_connections[self.server] += has_timed_out(reason)
+        self._met_other = isinstance(reason, OtherCluster)
         if has_failed_handshake(reason):
             reason = f"{reason}; if this port has no TLS, write {self.server.url.replace('https', 'http', 1)}"
         self._note(reason)
@@ -108,19 +123,22 @@ class Tries:
     def refused(self, answer: Answer) -> None:
         """Raises the error in the answer unless another try may succeed."""
         self._late_connections.clear()  # the link is not at fault
+        self._call_id = ""
         problem = problem_in(answer.body)
         error = error_of(problem, answer.status)
+        if "type" in problem:
+            self._members.only_others_since = None
         if answer.status in OUTCOME_UNKNOWN:
             self.no_answer(error.detail)
         elif answer.status == 401 and self._may_be_done:
             # That this try was rejected says nothing about the one whose response was lost.
             self.not_sent(error)
             raise self.given_up() from error
-        elif not error.safe_to_retry:
+        elif not error.safe_to_retry or error.code == "more-topics":  # that lasts, and a worker waits in its own way
             raise error
         self._refusal = error
         self._stays = error.code == "rate-limited"
-        if error.code not in ELSEWHERE:
+        if error.code not in ELSEWHERE and problem.get("reason") != "stale":
             seconds = answer.headers.get("retry-after", "")
             self._asked_s = problem.get("retry_after_ms", 0) / 1000 or (float(seconds) if seconds.isdecimal() else 0.0)
         if self._stays:
@@ -132,6 +150,9 @@ class Tries:
         if not self.is_wanted:
             raise closed()
         self._failed += 1
+        if self._has_lost_cluster():
+            self._members.forget_cluster()
+            return 0.0
         stays, self._stays = self._stays, False
         if not stays:
             self._members.doubt(self.server)
@@ -146,6 +167,25 @@ class Tries:
         if not stays:
             self.server = self._members.after(self.server)
         return pause_s
+
+    def _has_lost_cluster(self) -> bool:
+        """Whether to move to the cluster that the last try has met. That takes a whole round without a response of the
+        client's own, as after a restore; if some servers were silent, they first get time to restart."""
+        members, now = self._members, time.monotonic()
+        met_other, self._met_other = self._met_other, False
+        since = members.only_others_since
+        if since is None:
+            self._detour = []
+        if met_other or self._detour:
+            self._detour = [*self._detour[-len(members.all) :], met_other]
+        if not met_other:
+            return False
+        if since is None:
+            members.only_others_since = since = now
+        if len(self._detour) <= len(members.all) or not (all(self._detour) or now >= since + RESTART_S):
+            return False
+        self._detour = []
+        return True
 
     def stop(self) -> None:
         """Ends the tries at the next failure. Any thread may call this."""

@@ -13,6 +13,8 @@ from typing import Any
 
 #: An id, a source, a key or the value of a header. Numbers and UUIDs are stored as their text.
 Name = str | int | uuid.UUID
+#: Bytes stand for a key that is not UTF-8.
+Key = Name | bytes
 #: Where to start reading: "earliest", "latest", "state", a cursor, an offset, a point in time, or a time ago.
 Start = str | int | datetime | date | timedelta
 #: How long an event waits before it is delivered, or its key lives: seconds, or a timedelta.
@@ -140,6 +142,16 @@ def name_text(value: object, argument: str) -> str:
     text = value if isinstance(value, str) else str(value)
     text_bytes(text, "utf-8", argument)
     return text
+
+
+def key_of(key: object, argument: str = "key") -> str | bytes:
+    """Returns a Key as text, or as bytes if it is not UTF-8."""
+    if not isinstance(key, (bytes, bytearray, memoryview)):
+        return name_text(key, argument)
+    try:
+        return bytes(key).decode()
+    except UnicodeDecodeError:
+        return bytes(key)
 
 
 def text_bytes(text: str, charset: str, argument: str) -> bytes:
