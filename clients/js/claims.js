@@ -24,6 +24,8 @@ const kSpareIdsMax = 64;
  *
  * @typedef {object} Terms What a caller claims.
  * @property {number} max
+ * @property {string[]} [topics] that the caller has named; it gets no events of others
+ * @property {number} [maxBytes]
  * @property {number} lease
  * @property {ClaimId} id
  * @property {Identity} identity which also renews, commits and gives back what was claimed
@@ -68,6 +70,18 @@ export async function change(requests, method, path, options) {
   return (await requests.send(method, `/v1/groups/${path}`, options)).body;
 }
 
+/**
+ * Whether `named` matches every topic that `pattern` does.
+ * @param {string} named
+ * @param {string} pattern
+ */
+function covers(named, pattern) {
+  const [wide, narrow] = [named, pattern].map((text) => text.replaceAll("+", "*").replaceAll("#", "**").split("/"));
+  const fits = (/** @type {string} */ level, /** @type {number} */ at) =>
+    level === "**" || level === narrow[at] || (level === "*" && narrow[at] !== "**");
+  return (wide.at(-1) === "**" ? narrow.length >= wide.length : narrow.length === wide.length) && wide.every(fits);
+}
+
 /** The `claim_id` of one caller. It changes only when a response has brought a lease, so a lost response costs none. */
 export class ClaimId {
   #text = makeId();
@@ -102,8 +116,11 @@ export class Claims {
    */
   #spare = [];
 
-  /** @param {Requests} requests @param {string} group */
-  constructor(requests, group) {
+  #onMoreTopics;
+
+  /** @param {Requests} requests @param {string} group @param {() => void} onMoreTopics than a caller has named */
+  constructor(requests, group, onMoreTopics) {
+    this.#onMoreTopics = onMoreTopics;
     this.requests = requests;
     this.group = group;
   }
@@ -111,13 +128,16 @@ export class Claims {
   /**
    * Lends an id to a caller that has none: that of an earlier call which asked for the same and got no lease.
    * @template T
-   * @param {{max?: number, lease?: number, onGap?: Terms["onGap"], identity?: Identity}} options
+   * @param {Partial<Omit<Terms, "id">>} options
    * @param {(terms: Terms) => Promise<T>} call
    */
-  async withTerms({max = kClaimEvents, lease, onGap = console.warn, identity = this.requests.newIdentity()}, call) {
-    lease ||= kLeaseMs;
-    const at = this.#spare.findIndex((spare) => spare.max === max && spare.lease === lease);
-    const terms = {max, lease, onGap, identity, id: at < 0 ? new ClaimId() : this.#spare.splice(at, 1)[0].id};
+  async withTerms(options, call) {
+    const {topics, max = kClaimEvents, maxBytes, onGap = console.warn} = options;
+    const identity = options.identity ?? this.requests.newIdentity();
+    const lease = options.lease || kLeaseMs;
+    const at = this.#spare.findIndex((one) => one.max === max && one.maxBytes === maxBytes && one.lease === lease);
+    const id = at < 0 ? new ClaimId() : this.#spare.splice(at, 1)[0].id;
+    const terms = {topics, max, maxBytes, lease, onGap, identity, id};
     const {leasedAt} = terms.id;
     try {
       return await call(terms);
@@ -135,7 +155,7 @@ export class Claims {
   async claim(terms, creation, {wait = 0, deadline, signal}) {
     const path = `/v1/groups/${encodeURIComponent(this.group)}/claim`;
     const query = {...creation, max: terms.max, lease: inMs(terms.lease), wait: inMs(wait), data: "base64",
-      claim_id: terms.id.use()};
+      max_bytes: terms.maxBytes, claim_id: terms.id.use()};
     const frame = terms.prefersSocket ? JSON.stringify({op: "claim", group: this.group, ...query}) : undefined;
     const wishes = {query, frame, identity: terms.identity, repeat: true, wait, deadline, signal};
     const {response, text, body} = await this.requests.send("POST", path, wishes);
@@ -157,25 +177,41 @@ export class Claims {
     // Not behind the client's publishes: a long queue would cost the lease.
     const send = (/** @type {Wishes} */ wishes) => store(this.requests, write, {...wishes, identity, hasOwnTraces});
     if (!terms) return send({deadline, signal});
-    const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64"};
+    const query = {next: terms.max, next_lease: inMs(terms.lease), claim_id: terms.id.use(), data: "base64",
+      max_bytes: terms.maxBytes};
     const frame = terms.prefersSocket ? batchFrame(write, query) : undefined;
     const result = await send({query, frame, deadline, signal});
     // The id stays after null, which may stand for a claim whose outcome the broker does not know.
-    if (result.next) result.next = this.#claimed(result.next, terms, write.request.context);
+    if (result.next) result.next = await this.#claimed(result.next, terms, write.request.context);
     return result;
   }
 
-  /** @param {any} body @param {Terms} terms @param {string} context @param {string} [text] of the response */
-  #claimed(body, {id, identity, onGap}, context, text) {
+  /**
+   * Returns null, and gives the events back, if the group has got a topic that the caller has not named.
+   * @param {any} body
+   * @param {Terms} terms
+   * @param {string} context
+   * @param {string} [text] of the response
+   */
+  async #claimed(body, {topics, id, identity, onGap}, context, text) {
     let claim;
+    /** @type {string[]} */
+    let patterns;
     try {
       const response = typeof body === "string" ? JSON.parse(body) : body;
       if (!response.lease || (response.group ?? this.group) !== this.group) throw new Error("no claim of this group");
-      claim = new Claim(this, identity, response);
+      claim = new Claim(this, {topics, identity}, response);
+      patterns = response.patterns ?? [];
     } catch {
       throw unknownAnswer(context, text ?? JSON.stringify(body));
     }
     id.noteLease();
+    if (topics && !patterns.every((pattern) => topics.some((named) => covers(named, pattern)))) {
+      this.#onMoreTopics();
+      // If this fails, the lease expires.
+      await claim.nack({count: false}).catch(() => {});
+      return null;
+    }
     if (claim.gap) onGap(gapError(`group ${this.group}`, {missing: claim.gap}));
     return claim;
   }
@@ -184,11 +220,13 @@ export class Claims {
 /** @implements {PromisedClaim} */
 export class Claim {
   #claims;
+  #topics;
   #identity;
 
-  /** @param {Claims} claims @param {Identity} identity @param {Record<string, any>} response */
-  constructor(claims, identity, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
+  /** @param {Claims} claims @param {Pick<Terms, "topics" | "identity">} terms @param {Record<string, any>} response */
+  constructor(claims, {topics, identity}, {lease, generation, expires, deliveries, cursor, gap, events = []}) {
     this.#claims = claims;
+    this.#topics = topics;
     this.#identity = identity;
     this.lease = /** @type {string} */ (lease);
     this.generation = /** @type {number} */ (generation);
@@ -203,9 +241,9 @@ export class Claim {
   async commit(publish) {
     const options = checkCall("commit", arguments);
     const results = new EncodedEvents().addAll(publish ?? [], "publish", "eventWithTopic");
-    const {next: max, nextLease: lease, onGap} = options;
+    const {next: max, nextLease: lease, maxBytes, onGap} = options;
     if (max === undefined) return this.commitEncoded(results, undefined, options);
-    const wanted = {max, lease, onGap, identity: this.#identity};
+    const wanted = {topics: this.#topics, max, maxBytes, lease, onGap, identity: this.#identity};
     return this.#claims.withTerms(wanted, (terms) => this.commitEncoded(results, terms, options));
   }
 

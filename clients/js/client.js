@@ -7,11 +7,12 @@ import {EncodedEvents, eventOf} from "./encoding.js";
 import {WeirError, closedError} from "./error.js";
 import {Group} from "./groups.js";
 import {Holds} from "./holds.js";
-import {getKey, keyText} from "./keys.js";
+import {claimId, findId, releaseId} from "./ids.js";
+import {getKey, nameOfKey, neededKey} from "./keys.js";
 import {readPage} from "./pages.js";
 import {PublishQueue} from "./publish_queue.js";
 import {batchKey, batchWrite, cancelWrite, topicWrite} from "./publishing.js";
-import {removeEvents} from "./removal.js";
+import {removeEvents, selectorOf} from "./removal.js";
 import {Requests} from "./requests.js";
 import {Subscription} from "./subscription.js";
 import {Table} from "./table.js";
@@ -39,7 +40,7 @@ class Client {
     this.#requests = new Requests(options);
     this.#queue = new PublishQueue(this.#requests, options);
     this.#connection = new Connection(this.#requests, options);
-    this.#holds = new Holds(this.#requests, this.#connection, options);
+    this.#holds = new Holds(this.#requests, this.#queue, this.#connection, options);
   }
 
   get state() {
@@ -126,15 +127,32 @@ class Client {
     }
   }
 
-  /** @param {string} topic @param {string | number} key */
+  /** @param {string} topic @param {string | number} id */
+  async findId(topic, id) {
+    return findId(this.#requests, topic, id, checkCall("findId", arguments));
+  }
+
+  /** @param {string} topic @param {string | number} id */
+  async claimId(topic, id) {
+    return claimId(this.#requests, topic, id, checkCall("claimId", arguments));
+  }
+
+  /** @param {string} topic @param {string | number} id @param {string} owner */
+  async releaseId(topic, id, owner) {
+    return releaseId(this.#requests, topic, id, owner, checkCall("releaseId", arguments));
+  }
+
+  /** @param {string} topic @param {import("./weir.js").Key} key */
   async getKey(topic, key) {
     return getKey(this.#requests, topic, key, checkCall("getKey", arguments));
   }
 
-  /** @param {string} topic @param {string | number} key */
+  /** @param {string} topic @param {import("./weir.js").Key} key */
   async deleteKey(topic, key) {
     const options = checkCall("deleteKey", arguments);
-    return this.#publish(topic, {...options, data: null, key: keyText(key) || undefined, tombstone: true});
+    const given = neededKey(key);
+    const named = typeof given === "string" ? {key: given || undefined} : {keyBytes: given};
+    return this.#publish(topic, {...options, data: null, ...named, tombstone: true});
   }
 
   /** @param {string} topic @param {unknown} data */
@@ -142,9 +160,14 @@ class Client {
     return this.#holds.hold(topic, data, checkCall("hold", arguments));
   }
 
-  /** @param {string} topic */
+  /** @param {string} topic @returns {Promise<any>} */
   async removeEvents(topic) {
-    return removeEvents(this.#requests, topic, checkCall("removeEvents", arguments));
+    const options = checkCall("removeEvents", arguments);
+    const selector = selectorOf(options);
+    const names = /[*+#]/.test(topic) ? [] : selector.key.map((key) => nameOfKey(topic, key));
+    const remove = () => removeEvents(this.#requests, topic, selector, options);
+    const report = await this.#queue.inTurn(names, options.signal, remove).result;
+    return options.report ? report : report.removed;
   }
 
   ready() {

@@ -10,7 +10,7 @@ import {WeirError, closedError} from "./error.js";
 import {Feed} from "./feed.js";
 import {Lines} from "./lines.js";
 import {pauseAfter} from "./members.js";
-import {requestOf} from "./requests.js";
+import {requestOf} from "./request.js";
 import {isOffline, kIsBrowser, onNetworkChange} from "./runtime.js";
 import {SharedSocket} from "./sockets.js";
 import {kTimerMax, onAbort} from "./span.js";
@@ -241,7 +241,8 @@ export class Connection {
     // A WebSocket has no Weir-Min-Cursor. A page does without: it would pay with two round trips.
     if (!kIsBrowser) await this.#requests.awaitOwnWrites(wishes);
     const query = new URLSearchParams(path.slice(path.indexOf("?")));
-    const exchange = await this.#onSocket(attempt, (channel) => new Feed(query, channel));
+    const keys = /** @type {any} */ (wishes.query).key;
+    const exchange = await this.#onSocket(attempt, (channel) => new Feed(query, keys, channel));
     return exchange && {exchange, stream: /** @type {Stream} */ (exchange.response.feed)};
   }
 

@@ -2,7 +2,7 @@
 
 import {checkPart} from "./arguments.js";
 import {WeirError, badArgument} from "./error.js";
-import {WeirEvent, fitsCharset, isJsonType} from "./events.js";
+import {fitsCharset, isJsonType, kText, originalOf} from "./events.js";
 import {bytesOf, encodeJson, entriesOf} from "./json.js";
 import {withActiveTrace} from "./trace.js";
 
@@ -114,6 +114,16 @@ function jsonPayload(json) {
   return {member: `"data":${json}`, size: utf8Size(json)};
 }
 
+/**
+ * Data that was read and not changed keeps its bytes, with the numbers that JSON.parse() rounded.
+ * @param {NewEvent} event
+ * @param {string} name
+ */
+function valuePayload(event, name) {
+  const [json, original] = [encodeJson(event.data, name), originalOf(event)];
+  return jsonPayload(original && JSON.stringify(JSON.parse(original)) === json ? original : json);
+}
+
 /** @param {unknown} data @param {string} name @returns {Payload} */
 function tombstonePayload(data, name) {
   // One that was read has no bytes.
@@ -128,19 +138,14 @@ function payloadOf(event, contentType, name) {
   if (event.tombstone) return tombstonePayload(data, name);
   const bytes = bytesOf(data);
   if (bytes) return bytesPayload(bytes);
-  if (!contentType) return jsonPayload(encodeJson(data, name));
+  if (!contentType) return valuePayload(event, name);
   if (!isJsonType(contentType)) {
     if (typeof data !== "string") throw badArgument(`${name} of type ${contentType} must be a string or bytes`);
     if (!fitsCharset(data, contentType)) throw badArgument(`${name} is not UTF-8 by its type: pass it as bytes`);
     return {member: `"data":${JSON.stringify(textOf(data, name))}`, size: utf8Size(data)};
   }
-  // The copy of an unchanged event has its bytes, with the numbers that JSON.parse() rounded.
-  const original = event instanceof WeirEvent ? event.text : undefined;
-  const isValue = typeof data !== "string" || "position" in event;  // The data of an event that was read is parsed.
-  if (isValue) {
-    const json = encodeJson(data, name);
-    return jsonPayload(original && JSON.stringify(JSON.parse(original)) === json ? original : json);
-  }
+  // The data of an event that was read is parsed.
+  if (typeof data !== "string" || "position" in event) return valuePayload(event, name);
   try {
     JSON.parse(data);
   } catch {
@@ -192,7 +197,7 @@ function recordOf({created, key, keyBytes, rawHeaders}, path) {
  */
 export function eventOf(checked, data, given) {
   checked.data = data;
-  if (given && "position" in given) checked.position = given.position;
+  if (given && "position" in given) Object.assign(checked, {position: given.position, [kText]: given[kText]});
   return checked;
 }
 
@@ -206,7 +211,7 @@ export class EncodedEvents {
    * @type {string[]}
    */
   lines = [];
-  /** @type {{topic: string | undefined, id: string, isOwnId: boolean}[]} */
+  /** @type {{topic: string | undefined, key: unknown, id: string, isOwnId: boolean}[]} */
   names = [];
   #size = 0;
   #due;
@@ -252,7 +257,7 @@ export class EncodedEvents {
     this.#size += size;
     this.#endsWithLast = Boolean(marks?.last);
     this.lines.push(`${JSON.stringify(about).slice(0, -1)},${member}}`);
-    this.names.push({topic: about.topic, id: about.id, isOwnId: ownId !== undefined});
+    this.names.push({topic: about.topic, key: about.key ?? event.keyBytes, id: about.id, isOwnId: ownId !== undefined});
     return this;
   }
 

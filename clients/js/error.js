@@ -69,6 +69,13 @@ export function badArgument(detail) {
   return new WeirError("bad-argument", detail);
 }
 
+/**
+ * Whether a broker has said that the key or the id does not exist. A wrong path in its address is `not-found` too.
+ * @param {unknown} error
+ */
+export const isAbsence = (error) =>
+  error instanceof WeirError && error.code === "not-found" && error.problem.reason !== "unknown-route";
+
 export function closedError() {
   return new WeirError("closed", "the client was closed; connect() makes a new one");
 }

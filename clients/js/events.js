@@ -31,11 +31,44 @@ export function msOf(duration) {
 }
 
 /** @param {string} binary one character for each byte */
-function toBytes(binary) {
+export function toBytes(binary) {
   const bytes = new Uint8Array(binary.length);
   for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
   return bytes;
 }
+
+/** Lets a subclass give its private fields to any object. */
+class Adopter {
+  /** @param {object} object */
+  constructor(object) {
+    return object;
+  }
+}
+
+/** A parsed payload remembers its JSON text, unseen by the program. That costs far less than a WeakMap. */
+class Parsed extends Adopter {
+  #text;
+
+  /** @param {object} data @param {string} text */
+  constructor(data, text) {
+    super(data);
+    this.#text = text;
+  }
+
+  /** @param {unknown} data */
+  static textOf(data) {
+    return typeof data === "object" && data !== null && #text in data ? data.#text : undefined;
+  }
+}
+
+/** The JSON text of a payload that is no object, if parsing has changed it. A spread of its event copies it. */
+export const kText = Symbol("text");
+
+/**
+ * The JSON text from which the data of an event was parsed, also in a copy of the event; undefined for other data.
+ * @param {{data?: unknown, [kText]?: string}} event
+ */
+export const originalOf = (event) => Parsed.textOf(event.data) ?? event[kText];
 
 /**
  * @param {string} base64
@@ -97,6 +130,9 @@ export class WeirEvent {
       decode(base64, this.contentType);
     this.data = data;
     this.#text = /** @type {string | undefined} */ (text);
+    if (text === undefined || base64 === undefined || !isJsonType(this.contentType)) return;
+    if (typeof data === "object" && data !== null) new Parsed(data, text);
+    else if (JSON.stringify(data) !== text) Object.assign(this, {[kText]: text});
   }
 
   // A getter, so that a console prints the payload once.

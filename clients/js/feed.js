@@ -1,6 +1,7 @@
 // One subscription of a shared WebSocket. The broker sends only as many events as it was given credit for, and only
 // reading gives credit: a subscription that nobody reads stops alone.
 
+import {base64Of} from "./encoding.js";
 import {replyOf} from "./socket_calls.js";
 
 // The window is as many events as would make this many characters, going by the last ones.
@@ -8,6 +9,8 @@ const kWindowSize = 2 ** 20;
 const kWindowFirst = 16;
 const kWindowMin = 2;
 const kWindowMax = 512;
+// The parameters of a stream that are members of `sub` as they are.
+const kCopied = ["from", "until", "source", "header", "data"];
 
 /**
  * @typedef {import("./connection.js").Stream} Stream
@@ -18,6 +21,7 @@ const kWindowMax = 512;
 /** @implements {Stream} */
 export class Feed {
   #query;
+  #keys;
   #channel;
   /**
    * What was not read yet, in the form of ndjson.
@@ -40,8 +44,13 @@ export class Feed {
   /** @type {Stream["onHealth"]} */
   onHealth = () => {};
 
-  /** @param {URLSearchParams} query of a stream @param {Channel} channel */
-  constructor(query, channel) {
+  /**
+   * @param {URLSearchParams} query of a stream
+   * @param {(string | Uint8Array)[]} keys of its filter, which may not be text
+   * @param {Channel} channel
+   */
+  constructor(query, keys, channel) {
+    this.#keys = keys;
     this.#query = query;
     this.#channel = channel;
     /**
@@ -56,13 +65,15 @@ export class Feed {
   }
 
   begin() {
-    const choices = ["from", "until", "key", "header", "data"].map((name) => {
-      const values = this.#query.getAll(name);
-      return [name, values.length > 1 ? values : values[0]];
-    });
+    const choices = Object.entries({
+      ...Object.fromEntries(kCopied.map((name) => [name, this.#query.getAll(name)])),
+      key: this.#keys.filter((key) => typeof key === "string"),
+      key_base64: this.#keys.flatMap((key) => (typeof key === "string" ? [] : base64Of(key))),
+    }).map(([name, values]) => [name, values.length > 1 ? values : values[0]]);
     const partition = this.#query.has("partition") ? Number(this.#query.get("partition")) : undefined;
     const topic = this.#query.getAll("topic");
-    this.#channel.send({op: "sub", topic, partition, ...Object.fromEntries(choices), credit: this.#credit});
+    const removals = this.#query.has("removals") || undefined;
+    this.#channel.send({op: "sub", topic, partition, removals, ...Object.fromEntries(choices), credit: this.#credit});
   }
 
   /**

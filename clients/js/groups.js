@@ -52,7 +52,7 @@ export class Group {
   constructor(requests, name, runWorker) {
     this.#runWorker = runWorker;
     this.#requests = requests;
-    this.#claims = new Claims(requests, name);
+    this.#claims = new Claims(requests, name, () => this.#createdWith = undefined);
     this.name = name;
   }
 
@@ -60,7 +60,8 @@ export class Group {
   async claim(topics) {
     const options = checkCall("claim", arguments);
     const creation = creationOf(topics, options);
-    return this.#claims.withTerms(options, (terms) => this.#claim(creation, terms, options));
+    const wanted = {...options, topics: creation?.topic};
+    return this.#claims.withTerms(wanted, (terms) => this.#claim(creation, terms, options));
   }
 
   /** @param {string | string[] | null} topics @param {import("./weir.js").Handler} handler */
@@ -69,7 +70,7 @@ export class Group {
     const creation = creationOf(topics, options);
     /** @type {import("./worker.js").Take} */
     const take = (terms, wishes) => this.#claim(creation, terms, wishes);
-    await this.#runWorker(new Worker(take, this.#requests.newIdentity(), handler, options));
+    await this.#runWorker(new Worker(take, this.#requests.newIdentity(), handler, options, creation?.topic));
   }
 
   /** @param {string | string[]} topics */
@@ -83,9 +84,22 @@ export class Group {
     this.#createdWith = creation;
   }
 
+  /** @param {string | string[]} topics */
+  async setTopics(topics) {
+    const {from, skip, deadline, signal} = checkCall("setTopics", arguments);
+    const body = {patterns: [topics].flat(), from: textOf(from, "from"), skip: skip ? true : undefined};
+    await this.#put(body, {deadline, signal, repeat: true});
+    this.#createdWith = {...this.#createdWith, topic: body.patterns};
+  }
+
   async info() {
     const options = checkCall("info", arguments);
     return (await this.#requests.send("GET", `/v1/groups/${encodeURIComponent(this.name)}`, options)).body;
+  }
+
+  async remove() {
+    const options = checkCall("remove", arguments);
+    await change(this.#requests, "DELETE", encodeURIComponent(this.name), options);
   }
 
   /** @param {import("./weir.js").Order | null} order */
@@ -123,11 +137,11 @@ export class Group {
   }
 
   async replay() {
-    let {from, until, topic, key, reason, dryRun, deadline, signal} = checkCall("replay", arguments);
+    let {from, until, partition, topic, key, reason, dryRun, deadline, signal} = checkCall("replay", arguments);
     const path = `${encodeURIComponent(this.name)}/replay`;
     const totals = {matched: 0, replayed: 0, duplicates: 0};
     while (true) {
-      const query = {from, until, topic, key, reason, dry_run: dryRun ? true : undefined};
+      const query = {from, until, partition, topic, key, reason, dry_run: dryRun ? true : undefined};
       const page = await change(this.#requests, "POST", path, {query, repeat: true, deadline, signal});
       const advances = page?.next === null || page?.next > (from ?? 0);
       if (!advances) throw unknownAnswer(`POST /v1/groups/${path}`, JSON.stringify(page));

@@ -6,6 +6,8 @@ import {Connection} from "./connection.js";
 import {EncodedEvents, textOf} from "./encoding.js";
 import {WeirError, badArgument, closedError} from "./error.js";
 import {HeldKey} from "./held_key.js";
+import {KeyOrder} from "./key_order.js";
+import {nameOfKey} from "./keys.js";
 import {pauseAfter} from "./members.js";
 import {pathOf} from "./publishing.js";
 import {Span, pause} from "./span.js";
@@ -23,6 +25,7 @@ const kLateMs = 30_000;
  * @typedef {import("./weir.js").Hold} Promised
  * @typedef {object} Owner
  * @property {import("./requests.js").Requests} requests
+ * @property {import("./publish_queue.js").PublishQueue} queue
  * @property {Connection} connection
  * @property {(hold: Hold) => void} onHeld
  * @property {(hold: Hold) => void} onEnd
@@ -43,6 +46,7 @@ class Hold {
   #owner;
   #identity;
   #options;
+  #order = new KeyOrder();
   /** The event that was last stored; empty while the client does not hold the key. */
   #line = "";
   /**
@@ -52,11 +56,9 @@ class Hold {
   #socket;
   /** @type {{stop: AbortController, done: Promise<void>} | undefined} */
   #keeper;
-  /** The calls so far have settled. */
-  #turn = Promise.resolve();
   /**
-   * The update that waits for its turn. A later one takes its place.
-   * @type {{line: string, done: Promise<void>} | undefined}
+   * The update that waits for its turn. The next call for the key takes its place, if that is an update too.
+   * @type {{line: string, result: Promise<void>, turn: import("./key_order.js").Turn} | undefined}
    */
   #waiting;
   /** @type {Promise<void> | undefined} */
@@ -84,18 +86,18 @@ class Hold {
     if (this.#released || this.#owner.isClosed()) throw new WeirError("closed", "the hold was released");
     const {key, ttl, source, headers, contentType} = this.#options;
     const line = lineOf({data, key, ttl, source, headers, contentType});
-    /** @type {{line: string, done: Promise<void>}} */
-    const waiting = this.#waiting ??= {line, done: this.#inTurn(() => {
-      this.#waiting = undefined;
+    if (this.#waiting?.turn.isLast) return Object.assign(this.#waiting, {line}).result;
+    /** @type {{line: string, result: Promise<void>, turn: import("./key_order.js").Turn}} */
+    const waiting = this.#waiting = {line, ...this.#inTurn(limits.signal, () => {
+      if (this.#waiting === waiting) this.#waiting = undefined;
       return this.#store(waiting.line, limits);
     })};
-    waiting.line = line;
-    return waiting.done;
+    return waiting.result;
   }
 
   async release() {
     checkCall("release", arguments);
-    return this.#released ??= this.#inTurn(async () => {
+    return this.#released ??= this.#inTurn(undefined, async () => {
       // The key may be somebody else's by now.
       if (!this.#line) return;
       const {key, source, deadline} = this.#options;
@@ -105,7 +107,7 @@ class Hold {
       } finally {
         this.stop();
       }
-    });
+    }).result;
   }
 
   /**
@@ -132,21 +134,20 @@ class Hold {
   #giveUp(error) {
     this.stop(error);
     const {onLost = console.warn} = this.#options;
-    queueMicrotask(() => onLost(/** @type {WeirError} */ (error)));
+    if (!this.#released) queueMicrotask(() => onLost(/** @type {WeirError} */ (error)));
   }
 
   /**
-   * Runs a call after the earlier ones, while nothing is published in the background.
+   * Runs a call after the client's earlier ones for the key, while nothing is published in the background.
+   * @param {AbortSignal | undefined} signal
    * @param {() => Promise<void>} call
    */
-  #inTurn(call) {
-    const done = this.#turn.then(async () => {
+  #inTurn(signal, call) {
+    return this.#owner.queue.inTurn([nameOfKey(this.topic, this.key)], signal, async () => {
       this.#keeper?.stop.abort();
       await this.#keeper?.done;
       return call();
-    });
-    this.#turn = done.catch(() => {});
-    return done;
+    }, this.#order);
   }
 
   /** @param {string} line @param {CallOptions} limits */
@@ -237,6 +238,7 @@ class Hold {
 /** All holds of a client. */
 export class Holds {
   #requests;
+  #queue;
   #options;
   /** @type {Connection | undefined} */
   #shared;
@@ -251,11 +253,13 @@ export class Holds {
 
   /**
    * @param {import("./requests.js").Requests} requests
+   * @param {import("./publish_queue.js").PublishQueue} queue
    * @param {Connection} connection of the subscriptions
    * @param {import("./weir.js").ConnectOptions} options
    */
-  constructor(requests, connection, options) {
+  constructor(requests, queue, connection, options) {
     this.#requests = requests;
+    this.#queue = queue;
     this.#options = options;
     this.#shared = connection.hasSockets ? connection : undefined;
   }
@@ -269,9 +273,10 @@ export class Holds {
     if (this.#isClosed) throw closedError();
     const key = textOf(options.key, "key");
     if (!key || options.ttl === undefined) throw badArgument("hold() needs a key and a ttl: {key, ttl: 10_000}");
-    const name = JSON.stringify([topic, key]);
+    const name = nameOfKey(topic, key);
     const hold = new Hold({
       requests: this.#requests,
+      queue: this.#queue,
       connection: this.#connection(),
       onHeld: (held) => {
         if (this.#latest.get(name) !== held) this.#latest.get(name)?.yieldKey();
@@ -286,7 +291,10 @@ export class Holds {
     }, topic, {...options, key});
     const stored = hold.set(data, {deadline: options.deadline, signal: options.signal});
     this.#all.add(hold);
-    await stored;
+    await stored.catch((error) => {
+      this.#all.delete(hold);
+      throw error;
+    });
     return hold;
   }
 

@@ -1,18 +1,29 @@
 // The latest event of one key.
 
-import {textOf} from "./encoding.js";
-import {WeirError, badArgument, unknownAnswer} from "./error.js";
+import {base64Of} from "./encoding.js";
+import {badArgument, isAbsence, unknownAnswer} from "./error.js";
 import {WeirEvent} from "./events.js";
+import {keyOf} from "./filter.js";
 import {escaped} from "./publishing.js";
 
 /**
- * A key as text. A missing one is refused: it would silently mean the events without a key.
+ * A key as text or bytes. A missing one is refused: it would silently mean the events without a key.
  * @param {unknown} key
  */
-export function keyText(key) {
-  const text = textOf(key, "key");
-  if (text === undefined) throw badArgument('a key is needed; "" stands for the events that have none');
-  return text;
+export function neededKey(key) {
+  const given = keyOf(key, "key");
+  if (given === undefined) throw badArgument('a key is needed; "" stands for the events that have none');
+  return given;
+}
+
+/**
+ * Names a key of a topic. Unambiguous, because no topic has a blank or a `#`.
+ * @param {string} topic
+ * @param {unknown} key
+ */
+export function nameOfKey(topic, key) {
+  const given = keyOf(key, "key") ?? "";
+  return typeof given === "string" ? `${topic} ${given}` : `${topic}#${base64Of(given)}`;
 }
 
 /**
@@ -21,17 +32,15 @@ export function keyText(key) {
  * @param {unknown} key
  * @param {import("./weir.js").GetKeyOptions} options
  */
-export async function getKey(requests, topic, key, {consistency, deadline, signal}) {
+export async function getKey(requests, topic, key, {consistency, minPosition, deadline, signal}) {
   const path = `/v1/keys/${escaped(topic)}`;
-  const query = {key: keyText(key) || undefined, consistency, data: "base64"};
+  const query = {key: neededKey(key) || undefined, consistency, min_position: minPosition, data: "base64"};
   try {
-    const {text, body} = await requests.send("GET", path, {query, deadline, signal});
+    const {response, text, body} = await requests.send("GET", path, {query, deadline, signal});
     if (body?.topic !== topic) throw unknownAnswer(`GET ${path}`, text);
-    return new WeirEvent(body);
+    return Object.assign(new WeirEvent(body), response.headers.get("Weir-Stale") === "true" ? {isStale: true} : {});
   } catch (error) {
-    // A wrong path in the server's address is `not-found` too.
-    const isMissing = error instanceof WeirError && error.code === "not-found";
-    if (isMissing && error.problem.reason !== "unknown-route") return null;
+    if (isAbsence(error)) return null;
     throw error;
   }
 }

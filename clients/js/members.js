@@ -83,6 +83,13 @@ export class Members {
   #given;
   #all;
   #current = 0;
+  /** The cluster that the client keeps to; empty until a member has named it. */
+  clusterId = "";
+  /**
+   * Since when only other clusters have responded, by performance.now().
+   * @type {number | undefined}
+   */
+  onlyOthersSince;
 
   /** @param {string | string[]} servers @param {boolean} hasToken */
   constructor(servers, hasToken) {
@@ -96,6 +103,27 @@ export class Members {
   /** The one that is asked first. */
   get current() {
     return this.#all[this.#current];
+  }
+
+  get count() {
+    return this.#all.length;
+  }
+
+  /**
+   * Takes the id that a server reports, which is empty while it has no cluster. Returns false for another cluster's.
+   * @param {string} clusterId
+   */
+  recognize(clusterId) {
+    if (!clusterId) return true;
+    if (clusterId !== (this.clusterId ||= clusterId)) return false;
+    this.onlyOthersSince = undefined;
+    return true;
+  }
+
+  /** The next cluster that responds becomes the client's. */
+  forgetCluster() {
+    this.clusterId = "";
+    for (const member of this.#all) member.heard = undefined;
   }
 
   /**
@@ -143,6 +171,7 @@ export class Members {
    * @param {Member} member
    */
   prefer(member) {
+    this.onlyOthersSince = undefined;
     this.#current = Math.max(0, this.#all.indexOf(member));
   }
 

@@ -23,8 +23,15 @@ async function load(name) {
  * certificates with undici's setGlobalDispatcher(), expects its requests there.
  */
 export function canReplaceFetch() {
-  const {fetch, [Symbol.for("undici.globalDispatcher.1")]: dispatcher} = /** @type {any} */ (globalThis);
-  if (!kIsNode || !/undici/i.test(String(fetch))) return false;
+  const global = /** @type {any} */ (globalThis);
+  if (!kIsNode || !/undici/i.test(String(global.fetch))) return false;
+  const [first, second] = [1, 2].map((version) => global[Symbol.for(`undici.globalDispatcher.${version}`)]);
+  // From undici 8 on, the first only wraps the second, unless an earlier undici has replaced it.
+  return isDefault(second) && (isDefault(first) || (!!second && first.constructor.name === "Dispatcher1Wrapper"));
+}
+
+/** @param {any} dispatcher */
+function isDefault(dispatcher) {
   if (!dispatcher) return true;
   const options = Object.getOwnPropertySymbols(dispatcher).find(({description}) => description === "options");
   return dispatcher.constructor.name === "Agent" && options !== undefined && !dispatcher[options].connect;

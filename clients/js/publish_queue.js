@@ -2,10 +2,12 @@
 // that is retried. It carries as many of the oldest calls as can share it.
 
 import {WeirError, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
+import {KeyOrder} from "./key_order.js";
+import {nameOfKey} from "./keys.js";
 import {pauseAfter} from "./members.js";
 import {Pace} from "./pace.js";
 import {explain, pathOf, renameDueTime, resultOf, shareOf, topicWrite} from "./publishing.js";
-import {requestOf} from "./requests.js";
+import {requestOf} from "./request.js";
 import {kEndsWithRequest} from "./runtime.js";
 import {Span, kTimerMax, onAbort} from "./span.js";
 import {Stalls} from "./stalls.js";
@@ -26,7 +28,7 @@ const kStallsMax = 3;
  * @property {string} topic
  * @property {import("./encoding.js").EncodedEvents} events
  * @property {import("./publishing.js").Write} [write] the request of a call that is more than one plain event
- * @property {number} [expect] the next offset of its topic
+ * @property {import("./weir.js").Expectation} [expect] the next offset of its topic
  *
  * @typedef {object} State
  * @property {number} size in characters
@@ -39,6 +41,9 @@ const kStallsMax = 3;
  * @property {ReturnType<typeof setTimeout> | undefined} timer
  * @property {(() => void) | undefined} unwatch
  * @property {(() => void) | undefined} wake ends its pause in attend()
+ * @property {Promise<unknown> | undefined} after the earlier holds and removals of its keys, until they are over
+ * @property {Promise<void> | undefined} left settles when it leaves the queue; made for whoever waits for that
+ * @property {(() => void) | undefined} onLeave
  * @property {(result: any) => void} resolve
  * @property {(error: unknown) => void} reject
  *
@@ -48,6 +53,12 @@ const kStallsMax = 3;
 
 /** @param {Work} call */
 const contextOf = ({write, topic}) => write?.request.context ?? `POST ${pathOf(topic)}`;
+
+/** @param {Work} call */
+const keysOf = ({topic, events}) => events.names.map((name) => nameOfKey(name.topic ?? topic, name.key));
+
+/** @param {Call} call */
+const leaving = (call) => call.left ??= new Promise((resolve) => call.onLeave = resolve);
 
 /** @param {Call} call */
 function membersOf({topic, events: {lines}}) {
@@ -59,7 +70,7 @@ function membersOf({topic, events: {lines}}) {
  * Calls with `expect` share atomic requests. The broker says what is wrong with one that is no offset.
  * @param {Call} call
  */
-const canShare = ({write, expect = NaN}) => !write || (Number.isSafeInteger(expect) && expect >= 0);
+const canShare = ({write, expect = NaN}) => !write || (Number.isSafeInteger(expect) && Number(expect) >= 0);
 
 /** @param {Call[]} calls */
 function bodyOf(calls) {
@@ -102,6 +113,7 @@ export class PublishQueue {
    */
   #calls = new Set();
   #bytes = 0;
+  #order = new KeyOrder();
   /**
    * The call that found the queue idle. Requests are sent in its asynchronous context, which tracers follow.
    * @type {Call | undefined}
@@ -160,8 +172,10 @@ export class PublishQueue {
       const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
       /** @type {Call} */
       const call = {topic, events, write, expect, size, began: performance.now(), deadline, signal,
-        callsMax: Infinity, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, wake: undefined, resolve,
-        reject};
+        callsMax: Infinity, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, wake: undefined,
+        after: undefined, left: undefined, onLeave: undefined, resolve, reject};
+      const earlier = this.#order.isEmpty ? [] : this.#order.earlier(keysOf(call));
+      if (earlier.length > 0) call.after = Promise.all(earlier).then(() => call.after = undefined);
       call.unwatch = signal && onAbort(signal, () => this.#leave(call) && reject(signal.reason));
       this.#calls.add(call);
       this.#bytes += size + kCallBytes;
@@ -170,6 +184,22 @@ export class PublishQueue {
       if (kEndsWithRequest) this.#attend(call);
       else if (!this.#opener) this.#sendAll(call);
     });
+  }
+
+  /**
+   * Makes a call that has its own requests, after the earlier calls of its keys and before later ones. Without keys, it
+   * follows all queued calls.
+   * @template T
+   * @param {string[]} names by nameOfKey()
+   * @param {AbortSignal | undefined} signal
+   * @param {() => Promise<T>} call
+   * @param {KeyOrder} [order] the caller's own, for workerd
+   */
+  inTurn(names, signal, call, order) {
+    // The calls of others may have vanished with their incoming request.
+    if (kEndsWithRequest) return (order ?? new KeyOrder()).run(names, [], signal, call);
+    const isEarlier = (/** @type {Call} */ one) => names.length === 0 || keysOf(one).some((key) => names.includes(key));
+    return this.#order.run(names, [...this.#calls].filter(isEarlier).map(leaving), signal, call);
   }
 
   /** Takes no more calls. Resolves when all have settled. */
@@ -230,6 +260,7 @@ export class PublishQueue {
     clearTimeout(call.timer);
     call.unwatch?.();
     call.wake?.();
+    call.onLeave?.();
     this.#bytes -= call.size + kCallBytes;
     if (this.#ready && this.#bytes < this.#bytesMax) {
       this.#ready = undefined;
@@ -274,7 +305,10 @@ export class PublishQueue {
     const isNeeded = () => (kEndsWithRequest ? this.#calls.has(opener) : this.#calls.size > 0);
     // Lets the code that made this call make its others.
     await undefined;
-    while (this.#opener === opener && isNeeded()) await this.#send(this.#oldest());
+    while (this.#opener === opener && isNeeded()) {
+      const [first] = this.#calls;
+      await (first.after ? Promise.race([first.after, leaving(first)]) : this.#send(this.#oldest()));
+    }
     if (this.#opener !== opener) return;
     this.#opener = undefined;
     const [next] = this.#calls;
@@ -292,7 +326,7 @@ export class PublishQueue {
     for (const call of this.#calls) {
       size += call.size;
       // The broker checks all expectations before it stores an event.
-      const mustWait = call.write && (!canShare(call) || topics.has(call.topic));
+      const mustWait = call.after || (call.write && (!canShare(call) || topics.has(call.topic)));
       if (call !== first && (mustWait || size > this.#pace.size || calls.length >= callsMax)) break;
       calls.push(call);
       topics.add(call.topic);

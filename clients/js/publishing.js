@@ -1,9 +1,10 @@
 // The two requests that store events, to one topic and as an atomic batch, and the one that cancels a delayed event.
 
+import {checkPart} from "./arguments.js";
 import {EncodedEvents, kBatchBytesMax, makeId, textOf, utf8Size} from "./encoding.js";
 import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {encodeJson, entriesOf} from "./json.js";
-import {requestOf} from "./requests.js";
+import {requestOf} from "./request.js";
 
 /**
  * @typedef {object} Write
@@ -90,16 +91,30 @@ export const escaped = (topic) => topic.split("/").map(encodeURIComponent).join(
 export const pathOf = (topic) => `/v1/events/${escaped(topic)}`;
 
 /**
+ * What `expect` says about one topic, as the API has it.
+ * @param {any} given an offset, or an object with `next` and `partition`
+ * @returns {{next: unknown, partition?: unknown}}
+ */
+function expectationOf(given) {
+  if (typeof given !== "object" || given === null) return {next: given};
+  const expectation = checkPart("expectation", given, "expect.");
+  if (expectation.next === undefined) throw badArgument("expect must be an offset, or {next, partition}");
+  return expectation;
+}
+
+/**
  * Stores all events in one topic, or none.
  * @param {string} topic
  * @param {EncodedEvents} events
- * @param {number | undefined} expect
+ * @param {import("./weir.js").Expectation | undefined} expect
  * @returns {Write}
  */
 export function topicWrite(topic, events, expect) {
   // Overrides the topic's settings for senders that can only set a URL: these lines are events.
   const headers = {"Content-Type": "application/x-ndjson; lines=events"};
-  const wishes = {body: `${events.lines.join("\n")}\n`, headers, query: expect === undefined ? undefined : {expect}};
+  const {next, partition} = expectationOf(expect);
+  const query = expect === undefined ? undefined : {expect: next, partition};
+  const wishes = {body: `${events.lines.join("\n")}\n`, headers, query};
   return {request: requestOf("POST", pathOf(topic), {...wishes, repeat: true}), events, topic};
 }
 
@@ -122,11 +137,14 @@ export function batchKey(given) {
  * @returns {Write}
  */
 export function batchWrite(events, {commit, expect}, ownKey) {
-  /** @type {Map<string, {next: unknown}>} */
+  /** @type {Map<string, {next: unknown, partition?: unknown}>} */
   const next = new Map();
-  for (const [topic, offset] of entriesOf(expect, "expect")) {
-    if (next.has(topic) && next.get(topic)?.next !== offset) throw badArgument(`expect has two offsets for '${topic}'`);
-    next.set(topic, {next: offset});
+  for (const [topic, given] of entriesOf(expect, "expect")) {
+    const now = expectationOf(given);
+    const before = next.get(topic) ?? now;
+    const isSame = before.next === now.next && before.partition === now.partition;
+    if (!isSame) throw badArgument(`expect has two offsets for '${topic}'`);
+    next.set(topic, now);
   }
   const members = [`"publish":[${events.lines.join()}]`];
   if (commit) members.push(`"commit":${encodeJson(commit, "commit")}`);
@@ -163,8 +181,9 @@ export function cancelWrite(topic, id, source) {
   /** @type {Write["read"]} */
   const read = ({text, body}, tries) => {
     if (body?.state !== "cancelled" && body?.state !== "released") throw unknownAnswer(request.context, text);
-    // A retry finds nothing if the try whose response was lost has cancelled the event.
-    return body.state === "cancelled" || tries?.isMaybeDone;
+    // Another member finds nothing, whether or not the try whose response was lost has cancelled an event.
+    if (body.state === "released" && tries?.isMaybeDone) throw tries.summary();
+    return body.state === "cancelled";
   };
   return {request, events: new EncodedEvents(), read};
 }

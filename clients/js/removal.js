@@ -1,30 +1,51 @@
 // Removes stored events, in as many requests as that takes.
 
-import {textOf} from "./encoding.js";
 import {badArgument, unknownAnswer} from "./error.js";
+import {toBytes} from "./events.js";
+import {filterQuery} from "./filter.js";
+import {entriesOf} from "./json.js";
+import {nameOfKey} from "./keys.js";
 import {pathOf} from "./publishing.js";
+
+/**
+ * The parameters that select the events. No value may be empty, as an unset variable would select others.
+ * @param {import("./weir.js").RemoveEventsOptions} options
+ */
+export function selectorOf(options) {
+  const {offset, partition} = options;
+  const filter = filterQuery(options);
+  const values = [...filter.key, ...filter.source, ...entriesOf(options.headers, "headers").flatMap(([, one]) => one)];
+  const isByFilter = values.length > 0 && !values.includes("") && offset === undefined && partition === undefined;
+  if (isByFilter || (offset !== undefined && values.length === 0)) return {offset, partition, ...filter};
+  throw badArgument("removeEvents() needs either an offset, perhaps with its partition, or a key, a source or " +
+      "headers, none of them empty");
+}
 
 /**
  * @param {import("./requests.js").Requests} requests
  * @param {string} topic
+ * @param {ReturnType<typeof selectorOf>} selector
  * @param {import("./weir.js").RemoveEventsOptions} options
  */
-export async function removeEvents(requests, topic, {offset, partition, key, dryRun, deadline, signal}) {
-  const selector = {offset, partition, key: textOf(key, "key")};
-  const isByKey = Boolean(selector.key) && offset === undefined && partition === undefined;
-  if (!isByKey && (offset === undefined || key !== undefined)) {
-    throw badArgument("removeEvents() needs either an offset, perhaps with its partition, or a key that is not empty");
-  }
+export async function removeEvents(requests, topic, selector, {dryRun, keepCurrent, deadline, signal}) {
   const path = pathOf(topic);
-  for (let total = 0, after; ;) {
+  const flags = {dry_run: dryRun ? true : undefined, keep_current: keepCurrent ? true : undefined};
+  const [report, current] = [{removed: 0, copies: 0}, new Map()];
+  for (let after; ;) {
     /** @type {Record<string, any>} */
-    const query = {...selector, after, dry_run: dryRun ? true : undefined};
+    const query = {...selector, after, ...flags};
     const {text, body} = await requests.send("DELETE", path, {query, repeat: true, deadline, signal});
     const next = body?.next ?? undefined;
-    const isStuck = next !== undefined && next === after;
-    if (body?.topic !== topic || !Number.isInteger(body.removed) || isStuck) throw unknownAnswer(`DELETE ${path}`, text);
-    total += body.removed;
-    if (next === undefined) return total;
+    const isStuck = next !== undefined && next === after && (dryRun || !(body.removed || body.copies));
+    const isOurs = body?.topic === topic && Number.isInteger(body.removed);
+    if (!isOurs || isStuck) throw unknownAnswer(`DELETE ${path}`, text);
+    report.removed += body.removed;
+    report.copies += body.copies ?? 0;
+    for (const {topic, key = "", key_base64: base64} of body.current ?? []) {
+      const row = {topic, key: base64 ? toBytes(atob(base64)) : key};
+      current.set(nameOfKey(topic, row.key), row);
+    }
+    if (next === undefined) return {...report, current: [...current.values()]};
     after = next;
   }
 }

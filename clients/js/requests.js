@@ -1,16 +1,16 @@
 // Requests to the cluster: each finds a member that answers, and is repeated if it may be.
 
-import {makeId, textOf} from "./encoding.js";
-import {WeirError, badArgument, closedError, problemOf} from "./error.js";
+import {makeId} from "./encoding.js";
+import {WeirError, closedError, problemOf} from "./error.js";
 import {Gate} from "./gate.js";
 import {identitiesOf} from "./identity.js";
-import {bytesOf, encodeJson, entriesOf} from "./json.js";
 import {Members, pauseAfter} from "./members.js";
+import {requestOf, withQuery} from "./request.js";
 import {kEndsWithRequest, kIsBrowser} from "./runtime.js";
 import {Span} from "./span.js";
 import {kOwnTraces, untraced} from "./trace.js";
 import {chooseTransports, textOfReply} from "./transports.js";
-import {Failure, Tries, judge} from "./tries.js";
+import {Failure, OtherCluster, Tries, judge} from "./tries.js";
 
 // How long a member may at first take to say who is in the cluster.
 const kHearingMs = 3_000;
@@ -52,76 +52,6 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @typedef {{member: Member, response: Reply, text: string, body: any, span: Span, token: string}} Exchange
  */
 
-/**
- * Adds names and values to the query. Brokers take `+` for a wildcard in topics, so blanks are `%20`.
- * @param {string} path
- * @param {unknown} values
- */
-function withQuery(path, values) {
-  if (values === undefined) return path;
-  const query = new URLSearchParams();
-  for (const [name, value] of entriesOf(values, "query")) {
-    for (const one of Array.isArray(value) ? value : [value]) {
-      const text = textOf(one, name);
-      if (text !== undefined) query.append(name, text);
-    }
-  }
-  const text = query.toString().replaceAll("+", "%20");
-  return text ? path + (path.includes("?") ? "&" : "?") + text : path;
-}
-
-/**
- * Refuses what a URL would turn into another route, such as a topic `../tokens`.
- * @param {string} path
- */
-function checkPath(path) {
-  // Most paths are plain enough to need no parser.
-  if (/^(\/[\w-]+)+(\?|$)/.test(path)) return;
-  const route = path.split("?")[0];
-  if (path.startsWith("/") && new URL(`http://weir${path}`).pathname === route) return;
-  throw badArgument(`'${route}' is no path of a broker: begin with /, escape characters, and have no . or .. level`);
-}
-
-/**
- * A user's headers, by their names in lower case. What fetch() would refuse is refused before anything was sent.
- * @param {Wishes["headers"]} named
- */
-function checkedHeaders(named) {
-  try {
-    return Object.fromEntries(new Headers(/** @type {HeadersInit | undefined} */ (named)));
-  } catch (error) {
-    throw badArgument(`HTTP has no such headers: ${/** @type {Error} */ (error).message}`);
-  }
-}
-
-/**
- * Headers and body as transports take them.
- * @param {Wishes} wishes
- */
-function encodeWishes({headers: named, body, isRaw}) {
-  const headers = isRaw ? checkedHeaders(named) : /** @type {Record<string, string> | undefined} */ (named);
-  if (body === undefined || typeof body === "string") return {headers, body};
-  // A copy: the caller may reuse its buffer before the last retry.
-  const bytes = bytesOf(body)?.slice();
-  if (bytes) return {headers, body: bytes};
-  return {headers: {"content-type": "application/json", ...headers}, body: encodeJson(body, "body")};
-}
-
-/**
- * @param {string} method
- * @param {string} path
- * @param {Wishes} wishes
- * @returns {Request}
- */
-export function requestOf(method, path, wishes) {
-  checkPath(path);
-  const {repeat = method === "GET" || method === "HEAD", query} = wishes;
-  const context = `${method} ${path.split("?")[0]}`;
-  // Spreads would take several times as long.
-  const encoded = Object.assign({}, wishes, encodeWishes(wishes));
-  return {method, path: withQuery(path, query), context, repeat, wishes: encoded};
-}
-
 /** @param {Reply} response @param {Span} span */
 async function contentOf(response, span) {
   const text = await textOfReply(response, span);
@@ -140,6 +70,17 @@ function unreachable(member, cause) {
   const mayBePlain = member.plainUrl && /^(EPROTO|ERR_SSL_.*|)$/.test(cause?.cause?.code ?? "");
   const advice = mayBePlain ? `; if this port has no TLS, write ${member.plainUrl}` : "";
   return new WeirError("unreachable", `${member.host}: ${reason}${advice}`, {safeToRetry: true, cause});
+}
+
+/**
+ * A broker that gets the call again repeats its first response. A browser may send it again by itself.
+ * @param {Signed} request
+ * @param {Tries} tries
+ * @returns {Signed}
+ */
+function withCallId(request, tries) {
+  const headers = {"weir-call-id": tries.callId ||= makeId(), ...request.wishes.headers};
+  return {...request, wishes: {...request.wishes, headers}};
 }
 
 /** @param {unknown} error @returns {error is WeirError} */
@@ -185,7 +126,16 @@ export class Requests {
    */
   async send(method, path, wishes = {}) {
     const request = requestOf(method, path, wishes);
-    const {context} = request;
+    return this.sendRequest(request, new Tries(request));
+  }
+
+  /**
+   * Like send(), for a caller that looks at the tries afterwards.
+   * @param {Request} request
+   * @param {Tries} tries
+   */
+  async sendRequest(request, tries) {
+    const {context, wishes} = request;
     const {wait = 0, deadline = this.deadline, signal} = wishes;
     // Whoever waits for events may do so for long.
     const isShort = !wishes.isStream && wait === 0;
@@ -198,7 +148,7 @@ export class Requests {
       throw signal?.aborted ? signal.reason : new WeirError("unreachable", detail, {context, safeToRetry: true});
     }
     try {
-      const exchange = await this.sendNow(request, new Tries(request), timeLeft());
+      const exchange = await this.sendNow(request, tries, timeLeft());
       if (isShort) this.#progressAt = performance.now();
       return exchange;
     } finally {
@@ -324,6 +274,7 @@ export class Requests {
       if (!(tried instanceof Failure)) return tried;
       if (signal?.aborted) throw signal.reason;
       tries.add(member, tried);
+      if (tries.hasLostCluster(member, this.members)) this.members.forgetCluster();
       if (!tried.mayRepeat) throw tries.summary();
     }
   }
@@ -346,11 +297,13 @@ export class Requests {
       tries.token = request.identity.last;
       // Nothing is gained by giving up a request that cannot be retried.
       const silence = request.repeat ? this.answerTimeout * tries.patience + (request.wishes.wait ?? 0) : Infinity;
-      exchange = await this.#exchange(member, this.#inTime(request, span.left), span.left, silence);
+      const sent = this.#inTime(request.method === "DELETE" ? withCallId(request, tries) : request, span.left);
+      exchange = await this.#exchange(member, sent, span.left, silence);
     } catch (cause) {
       tries.noteLoss(member, cause);
       this.members.leave(member);
-      const isMaybeDone = tries.isInFlight && /** @type {any} */ (cause)?.cause?.code !== "ECONNREFUSED";
+      const isUnsent = cause instanceof OtherCluster || /** @type {any} */ (cause)?.cause?.code === "ECONNREFUSED";
+      const isMaybeDone = tries.isInFlight && !isUnsent;
       return new Failure(unreachable(member, cause), {isMaybeDone, mayRepeat: request.repeat || !isMaybeDone});
     } finally {
       tries.isInFlight = false;
@@ -400,6 +353,9 @@ export class Requests {
     const {cursor} = this.#written;
     const isRead = method === "GET" || method === "HEAD";
     if (cursor && isRead && kReadsReplica.test(path)) headers["weir-min-cursor"] ??= cursor;
+    const {clusterId} = this.members;
+    // A page's read without a token would pay for the header with a preflight.
+    if (clusterId && !(kIsBrowser && isRead && !token)) headers["weir-cluster"] = clusterId;
     if (wishes.hasOwnTraces) headers.prefer = kOwnTraces;
     const span = new Span(left, wishes.signal, silence);
     try {
@@ -413,6 +369,7 @@ export class Requests {
       if (id && echo !== id) throw new Error("the response belongs to another request");
       if (response.ok && wishes.isStream) return {member, response, text: "", body: response.ack ?? null, span, token};
       const content = await contentOf(response, span);
+      if (response.status === 503 && problemOf(content.text)?.reason === "other-cluster") throw new OtherCluster();
       span.close();
       return {member, response, text: content.text, body: content.body, span, token};
     } catch (error) {
@@ -449,7 +406,11 @@ export class Requests {
     const request = {method: "GET", path: "/v1/cluster", wishes: {}, identity};
     const {response, text, body} = await this.#exchange(member, request, kHearAgainMs, kHearingMs * patience);
     // A broker that refuses this will refuse the request itself, and say why.
-    if (!this.#learns || problemOf(text)) return;
+    if (problemOf(text)) return;
+    const clusterId = body?.cluster_id ?? "";
+    if (!this.members.recognize(clusterId)) throw new OtherCluster();
+    // A node without a cluster does not know the members of this one.
+    if (!this.#learns || clusterId !== this.members.clusterId) return;
     if (!Array.isArray(body?.members)) throw new Error(`status ${response.status} for /v1/cluster, not from a broker`);
     /** @type {{node: string, http: string}[]} */
     const members = body.members;

@@ -30,6 +30,8 @@ const kConcurrencyMax = 1_024;
 const kind = (text, fits) => ({text, fits});
 /** @param {Kind} base */
 const optional = ({text, fits}) => kind(text, (value) => value === undefined || value === null || fits(value));
+/** @param {Kind} base */
+const oneOrMany = ({text, fits}) => kind(`${text}, or an array of them`, (value) => [value].flat().every(fits));
 /** @param {string[]} words */
 const oneOf = (...words) => kind(words.map((word) => `"${word}"`).join(" or "), (value) => words.includes(value));
 /** @param {string} text @param {(value: number) => boolean} fits */
@@ -54,6 +56,9 @@ const kCount = kind("a whole number", (value) =>
 // Whatever textOf() converts, such as a Date or the id of a document.
 const kName = kind("a string, a number or a Date", (value) =>
   ["string", "number", "bigint", "boolean"].includes(typeof value) || typeof value?.toJSON === "function");
+const kKey = kind("a string, a number, a Date or bytes", (value) => kName.fits(value) || bytesOf(value) !== undefined);
+const kExpectation = kind("a whole number, or {next, partition}", (value) =>
+  kCount.fits(value) || (kObject.fits(value) && "next" in value));
 const kTopic = kind('a string such as "orders/new", with no level that is . or ..', (value) =>
   typeof value === "string" && !/(^|\/)\.\.?(\/|$)|\p{Surrogate}/u.test(value));
 const kTopics = kind("a string or an array of strings", (value) => [value].flat().every(kText.fits));
@@ -76,11 +81,9 @@ const kTombstone = {
   rawHeaders: kind("an array", Array.isArray),
 };
 const kEvent = {...kTombstone, key: kName, contentType: kText};
-const kRead = {
-  ...kCall, from: kName, partition: kCount, headers: kNamed,
-  key: kind(`${kName.text}, or an array of them`, (value) => [value].flat().every(kName.fits)),
-};
-const kConsistency = kind('"linear"', kText.fits);
+const kFilter = {key: oneOrMany(kKey), source: oneOrMany(kName), headers: kNamed};
+const kRead = {...kCall, from: kName, until: kName, partition: kCount, ...kFilter};
+const kConsistency = {consistency: kind('"linear" or "stale"', kText.fits), minPosition: kCount};
 const kGroup = {from: kName, order: kOrder, lanes: upTo(kLanesMax)};
 
 /** @param {Guard} guard @param {string[]} names @returns {Record<string, Guard>} */
@@ -94,8 +97,8 @@ const misplaced = (advice, ...names) => named({advice}, names);
 
 /** Guards in every call. */
 const kConditions = {
-  ...guard("expect", "it is an option of publish(), publishAll(), deleteKey() and commit(), and in batch() a member " +
-      "beside publish: {expect: {TOPIC: OFFSET}}", "expectedOffset", "expectedVersion", "ifMatch"),
+  ...guard("expect", "it is an option of publish(), publishAll(), deleteKey() and commit(), a method of tx, and in " +
+      "batch() a member beside publish: {expect: {TOPIC: OFFSET}}", "expectedOffset", "expectedVersion", "ifMatch"),
   ...guard("idempotencyKey", "it is an option of batch(); elsewhere, give each event an id"),
   ...guard("dryRun", "only replay() and removeEvents() have it; request() takes {query: {dry_run: true}}"),
 };
@@ -108,7 +111,7 @@ const kOfEvents = {
 const kOfEvent = {...kOfEvents, ...aliases("id", "idempotencyKey")};
 const kOfCommit = misplaced("write batch({publish, commit: {group, cursor, lease}})", "lease", "through");
 const kOfChange = misplaced("only request() has it", "query", "headers");
-const kOfFilter = {...aliases("key", "keys"), ...aliases("headers", "header")};
+const kOfFilter = {...aliases("key", "keys"), ...aliases("source", "sources"), ...aliases("headers", "header")};
 
 /**
  * @param {string} title
@@ -142,6 +145,8 @@ const kMayBeRead = {isExpected: (name, object) => "position" in object && kOfRea
 export const kParts = {
   event: shape("an event", {data: kAny, ...kEvent}, kOfEvent, kMayBeRead),
   eventWithTopic: shape("an event", {topic: kName, data: kAny, ...kEvent}, kOfEvent, kMayBeRead),
+  expectation: shape("an expectation", {next: kCount, partition: kCount}, {},
+      {guardOf: () => ({advice: "write {next, partition}"})}),
   batch: shape("a batch", {publish: kList, commit: kObject, expect: kNamed}, {...kOfEvents, ...kOfCommit}, {
     // Events under another name would not be stored.
     guardOf: (name, batch) => (name === "data" || typeof batch[name] === "object" ? {meant: "publish"} : undefined),
@@ -173,11 +178,13 @@ export const kCalls = {
   }),
   onState: call("onState", {listener: kFunction}),
 
-  publish: call("publish", {topic: kTopic, data: kAny}, {expect: kCount, ...kCall, ...kEvent}, kOfEvent, kMayBeRead),
-  publishAll: call("publishAll", {topic: kTopic, events: kList}, {expect: kCount, ...kCall, ...kTiming}, kOfEvents),
+  publish: call("publish", {topic: kTopic, data: kAny}, {expect: kExpectation, ...kCall, ...kEvent}, kOfEvent,
+      kMayBeRead),
+  publishAll: call("publishAll", {topic: kTopic, events: kList}, {expect: kExpectation, ...kCall, ...kTiming},
+      kOfEvents),
   batch: call("batch", {batch: kAny}, {idempotencyKey: kName, ...kCall},
       {...kOfEvents, ...kOfCommit, ...misplaced("it is a member of the batch", "commit", "publish")}),
-  deleteKey: call("deleteKey", {topic: kTopic, key: kName}, {expect: kCount, ...kCall, ...kTombstone}, kOfEvent,
+  deleteKey: call("deleteKey", {topic: kTopic, key: kKey}, {expect: kExpectation, ...kCall, ...kTombstone}, kOfEvent,
       kMayBeRead),
   hold: call("hold", {topic: kTopic, data: kAny}, {
     key: kName, ttl: number("a number of milliseconds from 5,000 to 366 days", (ms) =>
@@ -187,15 +194,20 @@ export const kCalls = {
   update: call("update", {data: kAny}),
   release: call("release", {}),
   cancel: call("cancel", {topic: kTopic, id: kName}, {source: kName, ...kCall}),
+  findId: call("findId", {topic: kTopic, id: kName}, {source: kName, ...kCall}),
+  claimId: call("claimId", {topic: kTopic, id: kName},
+      {owner: kName, lease: number("a number of milliseconds above 0", (ms) => ms > 0), source: kName, ...kCall},
+      aliases("lease", "ttl", "expires")),
+  releaseId: call("releaseId", {topic: kTopic, id: kName, owner: kName}, {source: kName, ...kCall}),
   // Any other option may be meant to spare some events.
   removeEvents: call("removeEvents", {topic: kTopic},
-      {offset: kCount, key: kName, partition: kCount, dryRun: kBit, ...kCall}, {},
-      {guardOf: () => ({advice: "it selects events by offset or key alone"})}),
+      {offset: kCount, ...kFilter, partition: kCount, dryRun: kBit, keepCurrent: kBit, report: kBit, ...kCall}, {},
+      {guardOf: () => ({advice: "it selects events by offset, key, source or headers alone"})}),
 
-  getKey: call("getKey", {topic: kTopic, key: kName}, {consistency: kConsistency, ...kCall}),
+  getKey: call("getKey", {topic: kTopic, key: kKey}, {...kConsistency, ...kCall}),
   read: call("read", {topics: kTopics},
-      {limit: kCount, order: oneOf("asc", "desc"), consistency: kConsistency, ...kRead}, kOfFilter),
-  subscribe: call("subscribe", {topics: kTopics}, {until: kName, onNotice: kFunction, reconnectFor: kMs, ...kRead},
+      {limit: kCount, order: oneOf("asc", "desc"), maxBytes: kCount, wait: kMs, ...kConsistency, ...kRead}, kOfFilter),
+  subscribe: call("subscribe", {topics: kTopics}, {onNotice: kFunction, removals: kBit, reconnectFor: kMs, ...kRead},
       kOfFilter),
   table: call("table", {topics: kTopics}, {onChange: kFunction, onLive: kFunction, reconnectFor: kMs, ...kCall}),
 
@@ -209,13 +221,15 @@ export const kCalls = {
 
   group: call("group", {name: kName}),
   claim: call("claim", {topics: optional(kTopics)},
-      {max: kCount, wait: kMs, lease: kMs, onGap: kFunction, ...kGroup, ...kCall}),
+      {max: kCount, maxBytes: kCount, wait: kMs, lease: kMs, onGap: kFunction, ...kGroup, ...kCall}),
   run: call("run", {topics: optional(kTopics), handler: kFunction}, {
     concurrency: upTo(kConcurrencyMax), max: kCount, lease: kMs, renewFor: kMs, delay: kMs, onError: kFunction,
-    signal: kSignal, ...kGroup,
+    maxBytes: kCount, signal: kSignal, ...kGroup,
   }),
   create: call("create", {topics: kTopics}, {...kGroup, ...kCall}),
+  setTopics: call("setTopics", {topics: kTopics}, {from: kName, skip: kBit, ...kCall}, kOfChange),
   info: call("info", {}, kCall),
+  remove: call("remove", {}, kCall),
   setOrder: call("setOrder", {order: kind('"key", "topic" or null', (value) => value === null || kOrder.fits(value))},
       {lanes: kGroup.lanes, ...kCall}),
   seek: call("seek", {cursor: kName}, kCall, kOfChange),
@@ -224,13 +238,15 @@ export const kCalls = {
       {maxDeliveries: kind(kCount.text, (value) => value === null || kCount.fits(value)), topic: optional(kText)},
       kCall, kOfChange),
   replay: call("replay", {},
-      {from: kCount, until: kCount, topic: kText, key: kName, reason: kText, dryRun: kBit, ...kCall}, kOfChange),
+      {from: kCount, until: kCount, partition: kCount, topic: kText, key: kName, reason: kText, dryRun: kBit, ...kCall},
+      kOfChange),
   resolveWaiting: call("resolveWaiting", {cursor: kText, action: kText}, kCall),
 
   commit: call("commit", {publish: optional(kList)},
-      {through: kText, expect: kNamed, next: kCount, nextLease: kMs, onGap: kFunction, ...kCall},
+      {through: kText, expect: kNamed, next: kCount, nextLease: kMs, maxBytes: kCount, onGap: kFunction, ...kCall},
       {...kOfEvents, ...aliases("through", "cursor", "upto", "until"), ...misplaced("pass it first", "publish")}),
   renew: call("renew", {span: optional(kMs)}, kCall),
   nack: call("nack", {}, {reason: kAny, delay: kMs, count: kBit, ...kCall}, aliases("delay", "deliverAt")),
   "tx.publish": call("tx.publish", {topic: kTopic, data: kAny}, kEvent, kOfEvent, kMayBeRead),
+  "tx.expect": call("tx.expect", {topic: kTopic, next: kExpectation}),
 };

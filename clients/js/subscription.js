@@ -75,6 +75,7 @@ export class Subscription {
     this.#identity = connection.identity();
     this.#topics = [topics].flat();
     this.#filter = filterQuery(options);
+    if (options.removals && !options.onNotice) throw badArgument("removals needs onNotice, which gets them");
     this.#options = options;
     this.#tell = options.onNotice ?? (() => {});
     this.#until = options.until ?? undefined;
@@ -176,7 +177,8 @@ export class Subscription {
     const {signal} = this.#stop;
     const until = this.#endsAtLast ? "last" : this.#untilNow();
     const [topic, partition] = [this.#topics, this.#partition];
-    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, data: "base64"};
+    const removals = this.#options.removals ? 1 : undefined;
+    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, removals, data: "base64"};
     // A full cursor resumes without a gap for what was gone before the subscription began.
     const headers = {Accept: "application/x-ndjson", Prefer: `full-cursors${until === undefined ? "" : ", finished"}`};
     const {exchange, stream} = await this.#connection.open(this.#wishes(query, headers));
@@ -259,6 +261,10 @@ export class Subscription {
       this.#tell({kind: "gap", cursor, missing, cause, detail});
     }
     if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
+    if (control === "retracted") {
+      const {topic, partition, offsets, positions} = message;
+      this.#tell({kind: "retracted", topic, ...(partition && {partition}), offsets, positions, cursor});
+    }
     if (control === "caught-up") {
       this.#setBehind(message.stale === true);
       this.#tell({kind: "caught-up", cursor, ...(this.#isBehind && {stale: true})});

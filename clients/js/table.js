@@ -2,24 +2,16 @@
 // visible one only when it is complete.
 
 import {base64Of} from "./encoding.js";
-import {WeirError, gapError} from "./error.js";
-import {keyText} from "./keys.js";
+import {WeirError} from "./error.js";
+import {nameOfKey, neededKey} from "./keys.js";
 import {pauseAfter} from "./members.js";
 import {onAbort, pause} from "./span.js";
 
 /**
  * @typedef {import("./weir.js").WeirEvent} WeirEvent
  * @typedef {import("./weir.js").Change} Change
- * @typedef {Map<string, WeirEvent>} Rows
  * @typedef {import("./weir.js").Table} Promised
  */
-
-/**
- * Unambiguous, because no topic has a blank or a `#`.
- * @param {{topic: string, key?: string, keyBytes?: Uint8Array}} row
- */
-const nameOf = ({topic, key = "", keyBytes}) =>
-  (keyBytes?.length ? `${topic}#${base64Of(keyBytes)}` : `${topic} ${key}`);
 
 /** @param {WeirEvent | undefined} event @param {WeirEvent | undefined} previous @returns {Change} */
 function changeOf(event, previous) {
@@ -27,19 +19,48 @@ function changeOf(event, previous) {
   return {topic, key, event, previous};
 }
 
-/**
- * Returns the change; nothing for the tombstone of an unknown key.
- * @param {Rows} rows
- * @param {WeirEvent} event
- */
-function apply(rows, event) {
-  const name = nameOf(event);
-  const previous = rows.get(name);
-  // Also before a set(), which keeps the rows in log order: the same as after a reload.
-  rows.delete(name);
-  if (event.tombstone) return previous && changeOf(undefined, previous);
-  rows.set(name, event);
-  return changeOf(event, previous);
+class Rows {
+  /**
+   * By nameOfKey(), in log order.
+   * @type {Map<string, WeirEvent>}
+   */
+  events = new Map();
+  /**
+   * The names of each topic's rows.
+   * @type {Map<string, Set<string>>}
+   */
+  #ofTopic = new Map();
+
+  /**
+   * Returns the change; nothing for the tombstone of an unknown key.
+   * @param {WeirEvent} event
+   */
+  apply(event) {
+    const name = nameOfKey(event.topic, event.key ?? event.keyBytes);
+    const previous = this.events.get(name);
+    const names = this.#ofTopic.get(event.topic) ?? new Set();
+    // Also before a set(), which keeps the rows in log order: the same as after a reload.
+    this.events.delete(name);
+    if (event.tombstone) {
+      if (names.delete(name) && names.size === 0) this.#ofTopic.delete(event.topic);
+      return previous && changeOf(undefined, previous);
+    }
+    this.events.set(name, event);
+    this.#ofTopic.set(event.topic, names.add(name));
+    return changeOf(event, previous);
+  }
+
+  /**
+   * Returns the changes.
+   * @param {string} topic
+   */
+  removeTopic(topic) {
+    const names = [...this.#ofTopic.get(topic) ?? []];
+    const changes = names.map((name) => changeOf(undefined, this.events.get(name)));
+    for (const name of names) this.events.delete(name);
+    this.#ofTopic.delete(topic);
+    return changes;
+  }
 }
 
 /**
@@ -50,7 +71,7 @@ const identityOf = ({position, time, id, headers, contentType, text, data}) =>
   JSON.stringify([position, time, id, headers, contentType, text ?? base64Of(data)]);
 
 /** @param {Rows} before @param {Rows} after */
-function changesBetween(before, after) {
+function changesBetween({events: before}, {events: after}) {
   const changes = [];
   for (const [name, previous] of before) {
     if (!after.has(name)) changes.push(changeOf(undefined, previous));
@@ -62,16 +83,19 @@ function changesBetween(before, after) {
   return changes;
 }
 
+/** Ends the subscription of a table that must load its state again. */
+class Reload extends Error {}
+
 /** @param {unknown} error */
-const needsReload = (error) => error instanceof WeirError && (error.code === "gap" || error.code === "epoch-changed");
+const needsReload = (error) =>
+  error instanceof Reload || (error instanceof WeirError && (error.code === "gap" || error.code === "epoch-changed"));
 
 /** @implements {Promised} */
 export class Table {
   #subscribe;
   #options;
   #stop = new AbortController();
-  /** @type {Rows} */
-  #rows = new Map();
+  #rows = new Rows();
   /**
    * The next rows, while the state loads.
    * @type {Rows | undefined}
@@ -81,6 +105,8 @@ export class Table {
   #isLive = false;
   /** It has caught up with a broker that may lack events. */
   #isStale = false;
+  /** Events were removed since the load began. */
+  #hasRetractions = false;
   /** How many loads in a row have not completed. */
   #failures = 0;
   /** @type {Promise<void> | undefined} */
@@ -103,7 +129,7 @@ export class Table {
   }
 
   get size() {
-    return this.#rows.size;
+    return this.#rows.events.size;
   }
 
   get isLive() {
@@ -112,12 +138,12 @@ export class Table {
 
   /** @param {string} topic @param {string | number | Uint8Array} key */
   get(topic, key) {
-    return this.#rows.get(nameOf(key instanceof Uint8Array ? {topic, keyBytes: key} : {topic, key: keyText(key)}));
+    return this.#rows.events.get(nameOfKey(topic, neededKey(key)));
   }
 
   [Symbol.iterator]() {
     // A copy: a loop that awaits would meet a row again each time that it changes.
-    return [...this.#rows.values()].values();
+    return [...this.#rows.events.values()].values();
   }
 
   ready() {
@@ -161,19 +187,19 @@ export class Table {
     const {signal} = this.#stop;
     const {reconnectFor = Infinity} = this.#options;
     const deadline = this.#isReady || this.#failures > 0 ? reconnectFor : this.#options.deadline;
-    const options = {from: "state", deadline, reconnectFor, signal, onNotice: this.#notice.bind(this)};
-    this.#loading = new Map();
-    this.#isStale = false;
+    const options = {from: "state", removals: true, deadline, reconnectFor, signal, onNotice: this.#notice.bind(this)};
+    this.#loading = new Rows();
+    this.#isStale = this.#hasRetractions = false;
     try {
       for await (const event of this.#subscribe(options)) {
         if (signal.aborted) return;
-        const change = apply(this.#loading ?? this.#rows, event);
+        const change = (this.#loading ?? this.#rows).apply(event);
         if (change && !this.#loading) this.#options.onChange?.([change]);
         if (this.#isStale) this.#catchUp(false);
       }
       // Unless the table was closed, its topic is: these rows are final.
       if (this.#loading && !signal.aborted) this.#swap(this.#loading);
-      this.close();
+      if (!this.#hasRetractions) this.close();
     } catch (error) {
       if (!needsReload(error)) throw error;
       this.#setLive(false);
@@ -183,15 +209,18 @@ export class Table {
 
   /** @param {import("./weir.js").Notice} notice */
   #notice(notice) {
-    if (notice.kind === "gap") throw gapError("GET /v1/events", notice);
+    if (notice.kind === "gap") throw new Reload();
     if (notice.kind === "lost") {
       this.#isStale = false;
       this.#setLive(false);
     }
-    if (notice.kind === "removed") this.#clear();
-    if (notice.kind !== "caught-up") return;
-    if (this.#loading) this.#swap(this.#loading);
-    this.#catchUp(notice.stale === true);
+    if (notice.kind === "removed") this.#removeTopic(notice.topic);
+    this.#hasRetractions ||= notice.kind === "retracted";
+    if (notice.kind === "caught-up" && this.#loading) this.#swap(this.#loading);
+    // An earlier event may count again, also that of a key without a row, whose tombstone was removed. A load is
+    // finished first, or a table would never be ready while removals go on.
+    if (this.#hasRetractions && !this.#loading) throw new Reload();
+    if (notice.kind === "caught-up") this.#catchUp(notice.stale === true);
   }
 
   /** @param {boolean} isStale */
@@ -200,10 +229,10 @@ export class Table {
     this.#setLive(!isStale);
   }
 
-  /** Only a table of a single topic learns of a removal, so no row is left. */
-  #clear() {
-    if (this.#loading) this.#loading.clear();
-    else this.#swap(new Map());
+  /** @param {string} topic */
+  #removeTopic(topic) {
+    const changes = (this.#loading ?? this.#rows).removeTopic(topic);
+    if (changes.length > 0 && !this.#loading) this.#options.onChange?.(changes);
   }
 
   /** @param {Rows} rows */

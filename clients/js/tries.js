@@ -10,11 +10,20 @@ const kErrorsMax = 16;
 const kPatienceMax = 32;
 // A read waits only behind other traffic, and should soon notice that a long outage has ended.
 const kReadPatienceMax = 4;
+// Longer than a broker takes to restart, and shorter than a call's default deadline.
+const kRestartMs = 5_000;
 
 /**
  * @typedef {import("./members.js").Member} Member
  * @typedef {import("./requests.js").Request} Request
  */
+
+/** A server belongs to another cluster than the one that the client keeps to. */
+export class OtherCluster extends Error {
+  constructor() {
+    super("it belongs to another cluster");
+  }
+}
 
 /** One try that failed, but not for good. */
 export class Failure {
@@ -51,7 +60,9 @@ export function judge({context, repeat, wishes}, {status, headers}, text) {
   const error = refusal(context, status, text);
   const isMaybeDone = status === 502 || status === 504;
   if (!isMaybeDone && !error.safeToRetry) throw error;
-  const mayRepeat = (repeat || error.safeToRetry) && !(wishes.isPaced && error.code === "rate-limited");
+  // These last longer than a call, and their callers wait in their own way.
+  const isLasting = error.code === "more-topics" || (wishes.isPaced && error.code === "rate-limited");
+  const mayRepeat = (repeat || error.safeToRetry) && !isLasting;
   return new Failure(error, {isMaybeDone, mayRepeat, pause: askedPause(headers, error.problem)});
 }
 
@@ -72,7 +83,14 @@ export class Tries {
    * @type {Member[]}
    */
   #unheard = [];
+  /**
+   * Whether each server has responded as another cluster, for those tried since one did and the client's own did not.
+   * @type {Map<Member, boolean>}
+   */
+  #detour = new Map();
   count = 0;
+  /** Of a DELETE, until a response comes: a broker would repeat a 504 too. */
+  callId = "";
   /** The token of the latest try. */
   token = "";
   /**
@@ -101,11 +119,37 @@ export class Tries {
   add(member, failure) {
     const {error, isMaybeDone, pause} = this.last = failure;
     this.count++;
+    if (error.status !== null) this.callId = "";
     this.#isMaybeDone ||= isMaybeDone;
     this.#errors = [error, ...this.#errors.slice(0, kErrorsMax - 1)];
     if (!error.problem.type) return this.#shared.add(member, pause);
     this.#backoff.add(member, pause);
     if (this.#shared !== this.#backoff) this.#shared.noteResponse();
+  }
+
+  /**
+   * Whether the client should move to the cluster that has responded to the last try. That takes a whole round without
+   * a response of its own, as after a restore; if some servers were silent, they first get time to restart.
+   * @param {Member} member of the last try
+   * @param {import("./members.js").Members} members
+   */
+  hasLostCluster(member, members) {
+    const [detour, error] = [this.#detour, this.last?.error];
+    if (error?.problem.type) members.onlyOthersSince = undefined;
+    if (members.onlyOthersSince === undefined) detour.clear();
+    if (!(error?.cause instanceof OtherCluster)) {
+      if (detour.size > 0) detour.set(member, false);
+      return false;
+    }
+    const isRoundOver = detour.size >= members.count;
+    const isLong = performance.now() >= (members.onlyOthersSince ??= performance.now()) + kRestartMs;
+    detour.set(member, true);
+    if (!isRoundOver) return false;
+    const isLost = isLong || [...detour.values()].every(Boolean);
+    // What has failed long ago may be back.
+    detour.clear();
+    if (!isLost) detour.set(member, true);
+    return isLost;
   }
 
   /** @param {Member} member */

@@ -80,6 +80,12 @@ export type TokenCallback = (why: {rejected: boolean; expiring: boolean}) => str
 /** Names with values. */
 export type Named<T> = Record<string, T> | Iterable<readonly [string, T]>;
 
+/** Bytes stand for a key that is not UTF-8. */
+export type Key = string | number | Uint8Array;
+
+/** The next offset of a topic, or of one of its partitions. */
+export type Expectation = number | {next: number; partition?: number};
+
 export interface CallOptions {
   /** How long this call may take, queueing included. Default: the client's `deadline`. */
   deadline?: number;
@@ -133,40 +139,54 @@ export interface Weir {
   batch(batch: Batch<DelayOptions>, options?: BatchOptions): Promise<BatchStored<Scheduled>>;
   /**
    * Cancels a delayed event, which frees its id. False: no event waits with this id; it was delivered, cancelled before
-   * or never scheduled. If a response is lost and the retry finds the id free, the result is true. It takes effect in
-   * the order of the calls, with publishes. In a topic that ignores ids, the error is `conflict`.
+   * or never scheduled. If a response is lost and the retry finds the id free, the error is `outcome-unknown`. It takes
+   * effect in the order of the calls, with publishes. In a topic that ignores ids, the error is `conflict`.
    *
    * @example await weir.cancel("reminders", "cart-7");
    */
   cancel(topic: string, id: string | number, options?: CancelOptions): Promise<boolean>;
+  /** Where the event of an id is, or who has claimed it; null if the topic does not know the id. */
+  findId(topic: string, id: string | number, options?: IdOptions): Promise<IdInfo | null>;
+  /**
+   * Claims an id without an event, as a lock or an idempotency record. `isOwn`: the claim is this owner's, who extends
+   * it by the same call, and makes it permanent by one without `lease`.
+   *
+   * @example const {isOwn, owner} = await weir.claimId("mails", "welcome-7", {lease: 30_000});
+   */
+  claimId(topic: string, id: string | number, options?: ClaimIdOptions): Promise<IdInfo & {isOwn: boolean}>;
+  /** Ends the claim of this owner. If the id has another, or an event, the error has the status 409. */
+  releaseId(topic: string, id: string | number, owner: string, options?: IdOptions): Promise<void>;
   /**
    * The latest event of a key; null if it has none or is deleted. The key `""` stands for the events without a key.
    *
    * @example const price = (await weir.getKey("prices", "tea"))?.data;
    */
-  getKey<T = any>(topic: string, key: string | number, options?: GetKeyOptions): Promise<WeirEvent<T> | null>;
+  getKey<T = any>(topic: string, key: Key, options?: GetKeyOptions): Promise<(WeirEvent<T> & MaybeStale) | null>;
   /**
    * Deletes a key by publishing a tombstone, in the order of the calls. The key need not exist.
    *
    * @example await weir.deleteKey("prices", "tea");
    */
-  deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions & Undelayed): Promise<Published>;
-  deleteKey(topic: string, key: string | number, options?: DeleteKeyOptions): Promise<Published | Scheduled>;
+  deleteKey(topic: string, key: Key, options?: DeleteKeyOptions & Undelayed): Promise<Published>;
+  deleteKey(topic: string, key: Key, options?: DeleteKeyOptions): Promise<Published | Scheduled>;
   /**
    * Publishes an event whose key lasts while this client is connected, and about one `ttl` longer. The client publishes
    * it again after a reconnect, and if the key is deleted or replaced by an event without a `ttl`. Without a WebSocket,
-   * it does so three times in each `ttl`, and cannot notice that the key is taken.
+   * it does so three times in each `ttl`, and cannot notice that the key is taken. All calls of a client for one key
+   * take effect in their order.
    *
    * @example const hold = await weir.hold("online", {typing: false}, {key: "ann/tab-1", ttl: 10_000});
    */
   hold<T = any>(topic: string, data: T, options: HoldOptions): Promise<Hold<T>>;
   /**
-   * Removes the event at an offset, or all events of a key, and returns how many. Await earlier publishes first. It is
-   * safe to retry; the events of a request whose response was lost are not counted. `deadline` holds for each request
-   * of up to 1,000 events. In a compacted topic, the latest event of a key is the error `conflict`.
+   * Removes the event at an offset, or all that a read of the topic or pattern with these filters returns, and weir's
+   * own copies of them. Returns how many events. It follows earlier publishes, and is safe to retry; the events of a
+   * request whose response was lost may not be counted. `deadline` holds for each request of up to 1,000 events. In a
+   * compacted topic, the latest event of a key is the error `conflict`.
    *
    * @example const count = await weir.removeEvents("chat", {key: "ann"});
    */
+  removeEvents(topic: string, options: RemoveEventsOptions & {report: true}): Promise<RemovalReport>;
   removeEvents(topic: string, options: RemoveEventsOptions): Promise<number>;
   /**
    * Backpressure for a loop that does not await each publish: resolves when less than `queueBytes` are queued. It
@@ -234,9 +254,32 @@ export interface Undelayed {
   deliverAt?: undefined;
 }
 
-export interface CancelOptions extends CallOptions {
-  /** The `source` with which the event was published. */
+export interface IdOptions extends CallOptions {
+  /** The `source` to which the id belongs. */
   source?: string;
+}
+
+export interface CancelOptions extends IdOptions {}
+
+export interface ClaimIdOptions extends IdOptions {
+  /** Who claims it. Default: a name that is made for this call. */
+  owner?: string;
+  /** How long the claim lasts: 100 ms to 12 hours. Default: as long as the topic remembers ids. */
+  lease?: number;
+}
+
+export interface IdInfo {
+  topic: string;
+  id: string;
+  state: "published" | "scheduled" | "replaced" | "claimed";
+  time?: string;
+  /** Of its event. */
+  partition?: number;
+  offset?: number;
+  deliverAt?: string;
+  /** Of its claim. */
+  owner?: string;
+  expires?: string;
 }
 
 /** What is stored with the data. */
@@ -274,20 +317,41 @@ export interface RawHeader {
 }
 
 export interface GetKeyOptions extends CallOptions {
-  /** `linear`: the result reflects every write that was acknowledged before the call. Default: those of this client. */
-  consistency?: "linear";
+  /**
+   * `linear`: the result reflects every write that was acknowledged before the call. Default: those of this client, at
+   * a member that is in touch with the leader. `stale`: any member responds, with the data that it has.
+   */
+  consistency?: "linear" | "stale";
+  /** Only a member that has applied this position responds. */
+  minPosition?: number;
+}
+
+export interface MaybeStale {
+  /** Only with `consistency: "stale"`: the member may lack events. */
+  isStale?: boolean;
 }
 
 export interface DeleteKeyOptions extends PublishOptions, Pick<EventOptions, "id" | "source" | "headers"> {}
 
-/** Set either `offset` or `key`. */
-export interface RemoveEventsOptions extends CallOptions {
+/** Set either `offset` or filters, none of them empty. */
+export interface RemoveEventsOptions extends CallOptions, FilterOptions {
   offset?: number;
-  /** Of the offset. Default: 0. */
+  /** Of the offset. Required if the topic has several. */
   partition?: number;
-  key?: string | number;
   /** Only count the events. */
   dryRun?: boolean;
+  /** In a compacted topic, keep the latest event of each key, and remove the others. */
+  keepCurrent?: boolean;
+  /** Return a `RemovalReport`. */
+  report?: boolean;
+}
+
+export interface RemovalReport {
+  removed: number;
+  /** Dead letters of the events, their replays, and delayed events that the filters match. */
+  copies: number;
+  /** The keys whose latest event `keepCurrent` has kept. */
+  current: {topic: string; key: string | Uint8Array}[];
 }
 
 export interface NewEvent extends EventOptions {
@@ -297,7 +361,7 @@ export interface NewEvent extends EventOptions {
 
 export interface PublishOptions extends CallOptions, DelayOptions, LifetimeOptions {
   /** Store only if this is the topic's next offset; otherwise the error is `expectation-failed`. */
-  expect?: number;
+  expect?: Expectation;
 }
 
 /** Offsets and positions are below 2^53, so numbers hold them exactly. */
@@ -342,7 +406,7 @@ export interface Batch<Delay = DelayOptions> {
   publish?: (NewEvent & Delay & {topic: string})[];
   commit?: {group: string; cursor: string; lease?: string};
   /** Next offsets of topics; if one differs, nothing is stored. */
-  expect?: Named<number>;
+  expect?: Named<Expectation>;
 }
 
 export interface BatchOptions extends CallOptions {
@@ -407,7 +471,9 @@ export type Trace = Record<string, string>;
 /** The broker filters. */
 export interface FilterOptions {
   /** Only events with this key, or with one of up to 64. */
-  key?: string | number | readonly (string | number)[];
+  key?: Key | readonly Key[];
+  /** Only events with this source, or with one of up to 64. Not with `from: "state"`. */
+  source?: string | readonly string[];
   /** Only events that have each of these headers, with its value or one of its values: up to 16 in all. */
   headers?: Named<string | number | readonly (string | number)[]>;
 }
@@ -415,6 +481,12 @@ export interface FilterOptions {
 export interface ReadOptions extends GetKeyOptions, FilterOptions {
   /** An offset, a time, or the `next` of a page. Default: the oldest event, or with `desc` the newest. */
   from?: string | number | Date;
+  /** The last offset, cursor or time to read. */
+  until?: string | number | Date;
+  /** The most bytes of payload. Default: 1 MiB. */
+  maxBytes?: number;
+  /** How long to wait if there is no event yet, up to 5 minutes. Default: not at all. */
+  wait?: number;
   /** `desc`: the newest event first. Default: `asc`. */
   order?: "asc" | "desc";
   /** Default: 1,000. A page may end before that, as it does at 1 MiB. */
@@ -423,13 +495,13 @@ export interface ReadOptions extends GetKeyOptions, FilterOptions {
   partition?: number;
 }
 
-export interface Page<T = any> {
+export interface Page<T = any> extends MaybeStale {
   events: WeirEvent<T>[];
   /** The `from` of the next page in the same direction. */
   next: string;
   /**
    * The offset after this page. If it `isLast`, that is the topic's next offset, for `expect`, even if all events were
-   * removed. Throws `bad-argument` for `desc`, for several topics or partitions, and for a `from` beyond the end.
+   * removed. Throws `bad-argument` for `desc`, for several topics or partitions, and for a time yet to come.
    */
   readonly nextOffset: number;
   /** No further event exists now in that direction. */
@@ -460,6 +532,8 @@ export interface SubscribeOptions extends CallOptions, FilterOptions {
   partition?: number;
   /** How long to look for a broker after a connection was lost. Time offline is not counted. Default: for ever. */
   reconnectFor?: number;
+  /** Also tell `onNotice` which events and topics are removed, be it while it is disconnected. */
+  removals?: boolean;
   /** Hears what is no event, in its place between them. Without it, a gap is an error. */
   onNotice?: (notice: Notice) => void;
 }
@@ -469,7 +543,9 @@ export type Notice =
   | {kind: "caught-up"; cursor: string; stale?: boolean}
   /** Events were removed before they were read. `detail` says which and why, in a sentence. */
   | {kind: "gap"; cursor: string | undefined; missing: Missing; cause: string; detail: string}
-  /** The only topic of the subscription was removed. Events follow if its name is used again, maybe from offset 0. */
+  /** With `removals`: these events were removed. A notice may come twice, or name events that were never delivered. */
+  | {kind: "retracted"; topic: string; partition?: number; offsets: number[]; positions: number[]; cursor?: string}
+  /** Its only topic was removed, or with `removals` any. Events follow if the name is reused, maybe from offset 0. */
   | {kind: "removed"; topic: string; cause: "deleted" | "expired"}
   /** The connection broke; another follows. */
   | {kind: "lost"; error: unknown}
@@ -507,7 +583,7 @@ export interface Change<T = any> {
 
 /** Empty until it is ready, and never half-loaded. Iterates over a snapshot of its events, in log order. */
 export interface Table<T = any> extends Iterable<WeirEvent<T>> {
-  get(topic: string, key: string | number | Uint8Array): WeirEvent<T> | undefined;
+  get(topic: string, key: Key): WeirEvent<T> | undefined;
   readonly size: number;
   /** Whether it is connected and has caught up. If not, it keeps the rows that it had. */
   readonly isLive: boolean;
@@ -566,8 +642,16 @@ export interface Group {
   run(topics: string | string[] | null, handler: Handler, options?: RunOptions): Promise<void>;
   /** Creates the group if it does not exist. If it exists with other topics or another order: `conflict`. */
   create(topics: string | string[], options?: CreateOptions): Promise<void>;
+  /**
+   * Gives the group these topics, or creates it with them at `from`. If it is past retained events of a new topic, the
+   * error is `conflict`, unless `skip` allows that. Workers that name fewer get no events from then on: `claim` fails
+   * with `more-topics`, and `run` reports that once, and waits.
+   */
+  setTopics(topics: string | string[], options?: SetTopicsOptions): Promise<void>;
   /** The group's settings and progress, and what holds it up. */
   info(options?: CallOptions): Promise<GroupInfo>;
+  /** Removes the group, but not its events. Its workers get `not-found`. */
+  remove(options?: CallOptions): Promise<void>;
   /** Changes the order; `null` turns it off. While events are leased or waiting, the error is `conflict`. */
   setOrder(order: Order | null, options?: CallOptions & {lanes?: number}): Promise<void>;
   /**
@@ -665,6 +749,8 @@ export interface ReplayOptions extends CallOptions {
   from?: number;
   /** The offset behind the last. Default: the end of that topic when the call begins. */
   until?: number;
+  /** Of the dead-letter topic. Without it, `from` and `until` of a topic with several are positions. */
+  partition?: number;
   /** A pattern for the topic of the original event. */
   topic?: string;
   key?: string | number;
@@ -686,6 +772,8 @@ export type Handler = (events: WeirEvent[], tx: Transaction) => unknown;
 export interface Transaction {
   /** Encodes the event now. It is stored when the handler returns, atomically with the commit. */
   publish(topic: string, data: unknown, options?: EventOptions): void;
+  /** Nothing is stored or committed unless this is the topic's next offset. */
+  expect(topic: string, next: Expectation): void;
   /**
    * Aborts with `lease-lost` when the lease has ended, or may have because no renewal succeeded in time. Another worker
    * may then have these events and their successors, so stop all side effects. Nothing is committed after that.
@@ -696,12 +784,19 @@ export interface Transaction {
 export interface ClaimOptions extends CallOptions, GroupOptions {
   /** Default: 10 events. */
   max?: number;
+  /** The most bytes of payload. Default: the broker's. */
+  maxBytes?: number;
   /** How long no other worker gets them. Default: 30 seconds. */
   lease?: number;
   /** How long to wait for an event. Default: not at all. */
   wait?: number;
   /** Receives the error `gap` if events were removed before the group got them. Default: `console.warn`. */
   onGap?: (error: WeirError) => void;
+}
+
+export interface SetTopicsOptions extends CallOptions, Pick<GroupOptions, "from"> {
+  /** The group may pass the retained events of a new topic. */
+  skip?: boolean;
 }
 
 export interface CreateOptions extends CallOptions, GroupOptions {}
@@ -742,12 +837,13 @@ export interface CommitOptions extends CallOptions {
   /** The cursor of the last event that is finished. Default: all of them. */
   through?: string;
   /** Next offsets of topics; if one differs, nothing is stored. */
-  expect?: Named<number>;
+  expect?: Named<Expectation>;
   /** After the commit, claims up to this many events (1 to 1,000) in the same round trip, without waiting. */
   next?: number;
   /** The lease of that claim. Default: 30 seconds. */
   nextLease?: number;
   /** As for `claim`. */
+  maxBytes?: number;
   onGap?: (error: WeirError) => void;
 }
 
@@ -761,6 +857,8 @@ export interface RunOptions extends GroupOptions {
   concurrency?: number;
   /** Events for each call of the handler, at most. Default: 10. */
   max?: number;
+  /** The most bytes of their payload. Default: the broker's. */
+  maxBytes?: number;
   /** If this worker dies, its events go to another within this time. Default: 30 seconds. */
   lease?: number;
   /** The lease is renewed while the handler works, for this time at most. Default: 10 minutes. */

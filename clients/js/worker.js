@@ -39,6 +39,8 @@ const kStopGraceMs = 3 * kClaimWaitMs;
  */
 class Transaction {
   #events = new EncodedEvents();
+  /** @type {[string, import("./weir.js").Expectation][]} */
+  #expect = [];
   #isOver = false;
   #renewals;
 
@@ -53,13 +55,24 @@ class Transaction {
 
   /** @param {string} topic @param {unknown} data @param {import("./weir.js").EventOptions} about */
   publish(topic, data, about = {}) {
-    if (this.#isOver) throw badArgument("the handler is done and its batch sent: await everything before it returns");
+    this.#checkOpen();
     this.#events.add(eventOf(checkCall("tx.publish", arguments), data, about), topic);
+  }
+
+  /** @param {string} topic @param {import("./weir.js").Expectation} next */
+  expect(topic, next) {
+    this.#checkOpen();
+    checkCall("tx.expect", arguments);
+    this.#expect.push([topic, typeof next === "object" ? {...next} : next]);
   }
 
   end() {
     this.#isOver = true;
-    return this.#events;
+    return {events: this.#events, expect: this.#expect};
+  }
+
+  #checkOpen() {
+    if (this.#isOver) throw badArgument("the handler is done and its batch sent: await everything before it returns");
   }
 }
 
@@ -69,8 +82,11 @@ const isTransient = (/** @type {any} */ {safeToRetry, status}) => safeToRetry ||
 export class Worker {
   #take;
   #identity;
+  #topics;
   #handler;
   #options;
+  /** It has reported that the group has more topics, and waits to be replaced. */
+  #isOutdated = false;
   /** Ends with the caller's signal, or when a loop has failed. */
   #running;
   /** Cuts off the claims of a worker that stops. */
@@ -81,13 +97,16 @@ export class Worker {
    * @param {import("./identity.js").Identity} identity
    * @param {import("./weir.js").Handler} handler
    * @param {import("./weir.js").RunOptions} options
+   * @param {string[] | undefined} topics
    */
-  constructor(take, identity, handler, options) {
+  constructor(take, identity, handler, options, topics) {
     const {max = kClaimEvents, concurrency = 1, renewFor = kRenewForMs, delay = kDelayMs, signal, onError} = options;
     this.#take = take;
+    this.#topics = topics;
     this.#identity = identity;
     this.#handler = handler;
-    this.#options = {max, concurrency, lease: options.lease || kLeaseMs, renewFor, delay, signal, onError};
+    const {maxBytes, lease} = options;
+    this.#options = {max, maxBytes, concurrency, lease: lease || kLeaseMs, renewFor, delay, signal, onError};
     this.#running = new Span(Infinity, signal);
   }
 
@@ -112,10 +131,11 @@ export class Worker {
   }
 
   async #loop() {
-    const {max, lease} = this.#options;
+    const {max, maxBytes, lease} = this.#options;
     const running = this.#running;
     const onGap = (/** @type {unknown} */ error) => this.#report(error, []);
-    const terms = {max, lease, onGap, id: new ClaimId(), identity: this.#identity, prefersSocket: true};
+    const [topics, identity] = [this.#topics, this.#identity];
+    const terms = {topics, max, maxBytes, lease, onGap, id: new ClaimId(), identity, prefersSocket: true};
     /** @type {Slot} */
     const slot = {terms, next: null, mayHoldLease: false};
     let failures = 0;
@@ -123,7 +143,7 @@ export class Worker {
       try {
         if (slot.next === null) {
           slot.next = await this.#take(slot.terms, {wait: kClaimWaitMs, signal: this.#grace.signal});
-          slot.mayHoldLease = false;
+          slot.mayHoldLease = this.#isOutdated = false;
           if (slot.next === null) failures = 0;
           continue;
         }
@@ -134,7 +154,9 @@ export class Worker {
       } catch (error) {
         if (running.isOver) break;
         if (!isTransient(error)) throw error;
-        this.#report(error, []);
+        const isOutdated = /** @type {any} */ (error).code === "more-topics";
+        if (!isOutdated || !this.#isOutdated) this.#report(error, []);
+        this.#isOutdated ||= isOutdated;
       }
       await running.pause(pauseAfter(failures++));
     }
@@ -198,11 +220,11 @@ export class Worker {
     }
   }
 
-  /** @param {Slot} slot @param {Claim} claim @param {EncodedEvents} results */
-  async #commit(slot, claim, results) {
+  /** @param {Slot} slot @param {Claim} claim @param {ReturnType<Transaction["end"]>} results */
+  async #commit(slot, claim, {events, expect}) {
     const terms = this.#running.isOver ? undefined : slot.terms;
     try {
-      slot.next = (await claim.commitEncoded(results, terms, {hasOwnTraces: true})).next ?? null;
+      slot.next = (await claim.commitEncoded(events, terms, {expect, hasOwnTraces: true})).next ?? null;
       return true;
     } catch (error) {
       slot.mayHoldLease = !!terms && ["lease-lost", "outcome-unknown"].includes(/** @type {any} */ (error)?.code);

@@ -21,14 +21,15 @@ const kSent = {
   from: 4, until: 5, order: "key", limit: 6, partition: 1, lanes: 8, max: 2, lease: 7_000, topic: "b", reason: "why",
   dryRun: true, count: false, through: "eaaaaaaaa.0", next: 2, query: {a: 1}, body: {a: 1}, data: 2,
   publish: [{topic: "b", data: 2}], commit: {group: "g", cursor: "eaaaaaaaa.1"}, token: "secret",
-  servers: "b.example:80", offset: 2,
+  servers: "b.example:80", offset: 2, maxBytes: 9, minPosition: 3, removals: true, keepCurrent: true, "skip": true,
+  owner: "ann",
 };
 /** Those that show only later, or with others. */
 const kKept = {
   deadline: 50_000, signal: new AbortController().signal, wait: 1, nextLease: 7_000, repeat: true, reconnectFor: 1,
   concurrency: 1, renewFor: 1, onNotice: ignore, onChange: ignore, onLive: ignore, onGap: ignore, onError: ignore,
   tokenFile: "", tokenRetry: 1, answerTimeout: 50_000, silenceTimeout: 50_000, learnMembers: false, queueBytes: 1,
-  onLost: ignore, transport: "http", httpStreams: 1, fetch: (...given) => broker.fetch(...given),
+  report: true, onLost: ignore, transport: "http", httpStreams: 1, fetch: (...given) => broker.fetch(...given),
 };
 
 /** Refuses everything but the claims of the group "held". */
@@ -101,41 +102,50 @@ const kPlaces = {
     use: (options) => weir.hold("a", null, merged({key: "h", ttl: 9_000}, options)),
   },
   cancel: {own: `source ${kCall}`, use: (options) => weir.cancel("a", "x", options)},
+  findId: {own: `source ${kCall}`, use: (options) => weir.findId("a", "x", options)},
+  claimId: {own: `source owner lease ${kCall}`, guards: "ttl", use: (options) => weir.claimId("a", "x", options)},
+  releaseId: {own: `source ${kCall}`, use: (options) => weir.releaseId("a", "x", "ann", options)},
   removeEvents: {
-    own: `offset partition key dryRun ${kCall}`, guards: "from until limit id source headers",
-    use: (options) => weir.removeEvents("a", options?.key ? options : merged({offset: 1}, options)),
+    own: `offset partition key source headers dryRun keepCurrent report ${kCall}`, guards: "from until limit id",
+    use: (options) => weir.removeEvents("a",
+        options?.key ?? options?.source ?? options?.headers ? options : merged({offset: 1}, options)),
   },
-  getKey: {own: `consistency ${kCall}`, use: (options) => weir.getKey("a", "k", options)},
+  getKey: {own: `consistency minPosition ${kCall}`, use: (options) => weir.getKey("a", "k", options)},
   read: {
-    own: `from order limit key headers partition consistency ${kCall}`, values: {order: "desc"},
+    own: `from until order limit maxBytes wait key source headers partition consistency minPosition ${kCall}`,
+    values: {order: "desc"},
     use: (options) => weir.read("a", options),
   },
   subscribe: {
-    own: `from until key headers partition reconnectFor onNotice ${kCall}`,
-    use: (options) => weir.subscribe("a", options).next(),
+    own: `from until key source headers partition removals reconnectFor onNotice ${kCall}`,
+    use: (options) => weir.subscribe("a", merged({onNotice: ignore}, options)).next(),
   },
   table: {own: `onChange onLive reconnectFor ${kCall}`, use: (options) => weir.table("a", options).ready()},
   request: {
     own: `query headers body repeat ${kCall}`, guards: `${kOfEvents} data`,
     use: (options) => weir.request("DELETE", "/v1/topics/a", options),
   },
-  claim: {own: `max lease wait onGap ${kGroup} ${kCall}`, use: (options) => group.claim("a", options)},
+  claim: {own: `max maxBytes lease wait onGap ${kGroup} ${kCall}`, use: (options) => group.claim("a", options)},
   run: {
-    own: `concurrency max lease renewFor delay onError signal ${kGroup}`, silent: "delay",
+    own: `concurrency max maxBytes lease renewFor delay onError signal ${kGroup}`, silent: "delay",
     use: (options) => group.run("a", ignore, options),
   },
   create: {own: `${kGroup} ${kCall}`, use: (options) => group.create("a", options)},
+  setTopics: {own: `from skip ${kCall}`, guards: "query headers", use: (options) => group.setTopics("a", options)},
+  remove: {own: kCall, use: (options) => group.remove(options)},
   info: {own: kCall, use: (options) => group.info(options)},
   setOrder: {own: `lanes ${kCall}`, use: (options) => group.setOrder("key", options)},
   seek: {own: kCall, guards: "query headers", use: (options) => group.seek("latest", options)},
   seekTo: {own: `partition ${kCall}`, guards: "query headers", use: (options) => group.seekTo(0, "a", options)},
   setDeadLetters: {own: kCall, guards: "query headers", use: (options) => group.setDeadLetters(2, "dead", options)},
   replay: {
-    own: `from until topic key reason dryRun ${kCall}`, guards: "query", use: (options) => group.replay(options),
+    own: `from until partition topic key reason dryRun ${kCall}`, guards: "query",
+    use: (options) => group.replay(options),
   },
   resolveWaiting: {own: kCall, use: (options) => group.resolveWaiting("eaaaaaaaa.1", "skip", options)},
   commit: {
-    own: `through expect next nextLease onGap ${kCall}`, guards: `${kOfEvents} publish until`, values: kByTopic,
+    own: `through expect next nextLease maxBytes onGap ${kCall}`, guards: `${kOfEvents} publish until`,
+    values: kByTopic, silent: "maxBytes",
     use: (options) => claim.commit([{topic: "a", data: 1}], options),
   },
   "an event of commit": {

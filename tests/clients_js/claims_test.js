@@ -119,9 +119,10 @@ test("a claim that comes late is handled only if its lease still holds", (t) => 
   assert.deepEqual([handled, errors, verbs()], [[2], ["lease-lost"], "claim renew nack claim renew batch"]);
 }));
 
-test("a cancellation whose response was lost is still reported", (t) => inVirtualTime(t, async () => {
+test("a cancel that finds nothing after a lost response is unknown", (t) => inVirtualTime(t, async () => {
   const {weir} = startGroup({a: (count) => (count === 1 ? lost() : Response.json({state: "released"}))});
-  assert.deepEqual([await weir.cancel("a", "x"), await weir.cancel("a", "x")], [true, false]);
+  await assert.rejects(weir.cancel("a", "x"), {code: "outcome-unknown", safeToRetry: true});
+  assert.equal(await weir.cancel("a", "x"), false);
 }));
 
 test("invalid options are rejected before anything is sent", async () => {

@@ -65,6 +65,25 @@ test("a hold shares the socket, and publishes only when it is told to", (t) => i
   await weir.close();
 }));
 
+test("calls for a key take effect in their order, whichever hold makes them", (t) => inVirtualTime(t, async () => {
+  // What the broker gets, on the socket or by HTTP.
+  const history = [];
+  const note = ({data = "deleted"}) => void history.push(data);
+  const {fetch} = fakeBroker((asked) => (note(JSON.parse(asked.body)), stored(asked)));
+  const {weir} = page({respond: note, fetch, transport: "websocket"});
+  const losses = [];
+  const options = {...kOptions, onLost: (error) => losses.push(error)};
+  const first = await weir.hold("online", "first", options);
+  const [, second] = await Promise.all([first.release(), weir.hold("online", "second", options)]);
+  // As in the clean-up of an effect, which has only the promise of its hold.
+  const released = Promise.resolve(second).then((hold) => hold.release());
+  const [third] = await Promise.all([weir.hold("online", "third", options), released]);
+  const {key} = kOptions;
+  await Promise.all([third.update(1), weir.publish("online", 2, {key}), third.update(3), third.update(4)]);
+  assert.deepEqual([history, losses], [["first", "deleted", "second", "third", 1, 2, 4], []]);
+  await weir.close();
+}));
+
 test("it is published again after a break, a goaway and a loss", (t) => inVirtualTime(t, async (clock) => {
   const {weir, sockets, pubs} = page();
   const hold = await weir.hold("online", 1, kOptions);

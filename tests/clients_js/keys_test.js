@@ -70,7 +70,7 @@ test("a filter that would let other events pass is refused", async () => {
 
 test("a key must be named, and a removal takes only its own options", async () => {
   const weir = connect({servers: "a.example:80", fetch: () => assert.fail("a request was sent")});
-  const wrong = [undefined, {offset: 0, key: ""}, {key: ["a", "b"]}, {key: "k", until: 5}, {key: "k", dry_run: true}];
+  const wrong = [undefined, {offset: 0, key: ""}, {key: ["a", ""]}, {key: "k", until: 5}, {key: "k", dry_run: true}];
   const calls = [weir.getKey("a"), weir.deleteKey("a"), weir.getKey("../tokens", "k"),
     weir.publish("a", 0, {key: "k", tombstone: true}), ...wrong.map((options) => weir.removeEvents("a", options))];
   await Promise.all(calls.map((call) => assert.rejects(call, {code: "bad-argument"})));

@@ -37,6 +37,13 @@ test("publishes reuse a connection, without fetch()", async (t) => {
   assert.deepEqual([headers["user-agent"], JSON.parse(body).data], [undefined, "süß"]);
 });
 
+test("Node's own dispatcher is not taken for one of the program", async (t) => {
+  const server = await startServer(t, store);
+  await (await fetch(`http://${server.address}/v1/cluster`)).text();
+  await connect({servers: server.address}).publish("a", 1);
+  assert.equal(server.asked[0].headers["user-agent"], undefined);
+});
+
 test("a response that is cut is a lost response", async (t) => {
   const server = await startServer(t, (response, asked, count) =>
     (count > 1 ? store(response, asked) : response.write('{"topic":', () => lose(response))));
@@ -68,7 +75,8 @@ test("a server's certificate must be from a CA that the program trusts", async (
   assert.equal(await publishInChild(url, {env: {NODE_EXTRA_CA_CERTS: ca}}), "stored");
   // What undici's setGlobalDispatcher() does.
   const before = `new Headers();
-      const name = Symbol.for("undici.globalDispatcher.1");
+      const names = [2, 1].map((version) => Symbol.for("undici.globalDispatcher." + version));
+      const name = names.find((one) => globalThis[one]);
       const ca = ${JSON.stringify(readFileSync(ca, "utf8"))};
       globalThis[name] = new globalThis[name].constructor({connect: {ca}})`;
   assert.equal(await publishInChild(url, {before}), "stored");

@@ -53,8 +53,9 @@ export async function main(signal: AbortSignal): Promise<void> {
   await phone.close();
   const filter = {key: ["a", 7], headers: {status: ["failed"], region: "eu"}} as const;
   console.log(await weir.read("a", filter), weir.subscribe("a", filter), (await weir.removeEvents("a", {key: 7})) + 1);
-  // @ts-expect-error: a removal takes one key
-  await weir.removeEvents("a", {key: ["a"]});
+  console.log((await weir.removeEvents("a/*", {key: ["a", new Uint8Array(1)], source: "ann", report: true})).copies);
+  // @ts-expect-error: only a report has copies
+  console.log((await weir.removeEvents("a", {key: "a"})).copies);
   // @ts-expect-error: times are milliseconds
   await weir.publish("a", 1, {key: "k", ttl: "30s"});
   // @ts-expect-error: an event needs data

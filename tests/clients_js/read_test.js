@@ -5,6 +5,8 @@ import {test} from "node:test";
 
 import {startCluster} from "./cluster.js";
 
+const kLater = "2200-01-01";
+
 const dataOf = ({events}) => events.map(({data}) => data);
 
 test("pages", async (t) => {
@@ -36,12 +38,12 @@ test("pages", async (t) => {
   });
 
   await t.test("without such an offset let no write go without its condition", async () => {
-    const pages = [await weir.read("*"), await weir.read("a", {order: "desc"}), await weir.read("a", {from: 9})];
+    const pages = [await weir.read("*"), await weir.read("a", {order: "desc"}), await weir.read("a", {from: kLater})];
     for (const page of pages) assert.throws(() => page.nextOffset, {code: "bad-argument"});
   });
 
   await t.test("are empty where nothing is stored yet", async () => {
-    assert.deepEqual(await weir.read("a", {from: 9}), {events: [], next: "9", isLast: true, isClosed: false});
+    assert.deepEqual(await weir.read("a", {from: kLater}), {events: [], next: kLater, isLast: true, isClosed: false});
     assert.deepEqual(dataOf(await weir.read("none", {order: "desc"})), []);
   });
 });

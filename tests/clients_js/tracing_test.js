@@ -11,7 +11,8 @@ import {promisify} from "node:util";
 import {all, startCluster, temporaryFolder} from "./cluster.js";
 import {needs} from "./skips.js";
 
-const kPackages = ["api@1", "sdk-trace-node@2", "instrumentation-http@0", "instrumentation-undici@0"];
+// Later instrumentations need an API that no release of the SDK takes.
+const kPackages = ["api@1.9", "sdk-trace-node@2", "instrumentation-http@0.223", "instrumentation-undici@0.33"];
 const kCalls = 200;
 
 const traceIdOf = ({trace}) => trace.traceparent?.split("-")[1];
