@@ -1,5 +1,5 @@
 // One event as a row of a table, and all of it in a dialog.
-import {html, put, say, showDialog} from "./draw.js";
+import {html, keepFocus, say, showDialog} from "./draw.js";
 import {removeEvent} from "./event_removal.js";
 import {indented, memberText, members} from "./json.js";
 import {copyButton} from "./publish.js";
@@ -19,8 +19,11 @@ const kRowCharactersMax = 400;
 const shortened = (text) =>
   text.length <= kRowCharactersMax ? text : `${text.slice(0, kRowCharactersMax)}… (${count(text.length)} characters)`;
 
-/** @param {Weir} weir @param {any} event @param {string} line  its text, in which no number is rounded */
-export function eventRow(weir, event, line) {
+/** @param {any} event */
+const nameOf = (event) => `${inText(event.topic)} ${offsetOf(event)}`;
+
+/** @param {any} event @param {string} line  its text, in which no number is rounded @param {() => void} open */
+export function eventRow(event, line, open) {
   let data = event.data;
   if (typeof data !== "string") data = "data" in event ? memberText(line, "data") : "base64 " + event.data_base64;
   const key = event.key ?? (event.key_base64 ? "base64 " + event.key_base64 : null);
@@ -28,10 +31,12 @@ export function eventRow(weir, event, line) {
   const reason = event.headers?.[kReason];
   const labelled = (/** @type {string} */ name, /** @type {string | null} */ text) =>
     html("td", {class: "mono", "data-name": name, title: text}, text && html("bdi", {}, text));
+  const {cursor, topic, position} = event;
+  const opener = {class: "time mono", tabindex: -1, "aria-haspopup": "dialog", "data-key": "event " + position};
   const row = html(
     "tr",
-    {"data-cursor": event.cursor, "data-topic": event.topic, "data-id": event.id, "data-source": event.source},
-    html("td", {}, html("button", {class: "time mono", "aria-haspopup": "dialog"}, clock(event.time))),
+    {"data-cursor": cursor, "data-topic": topic, "data-position": position, "data-name": nameOf(event)},
+    html("td", {}, html("button", opener, clock(event.time))),
     html("td", {title: event.topic}, event.topic),
     labelled("offset", offsetOf(event)),
     labelled("id", event.id),
@@ -50,9 +55,19 @@ export function eventRow(weir, event, line) {
   row.addEventListener("click", () => {
     const selection = getSelection();
     const endsSelection = selection?.type === "Range" && selection.containsNode(row, true);
-    if (!endsSelection) showEvent(weir, event, line, row);
+    if (!endsSelection) open();
   });
   return row;
+}
+
+/**
+ * Leaves nothing of the event in its row, but the cursor by which pages are turned.
+ * @param {HTMLTableRowElement} row
+ */
+export function showRemoved(row) {
+  const text = html("td", {class: "soft", colspan: kColumns.length}, `${row.dataset.name} was removed.`);
+  const gone = html("tr", {class: "removed", "data-cursor": row.dataset.cursor}, text);
+  keepFocus(row.parentElement ?? row, () => row.replaceWith(gone));
 }
 
 /**
@@ -60,24 +75,19 @@ export function eventRow(weir, event, line) {
  * @param {Weir} weir
  * @param {any} event
  * @param {string} line
- * @param {HTMLTableRowElement} row
+ * @param {() => void} removed
  */
-function showEvent(weir, event, line, row) {
+export function showEvent(weir, event, line, removed) {
   const fields = members(line).flatMap(({name, text}) => [
     html("dt", {}, name),
     html("dd", {class: "mono data"}, text.startsWith('"') ? JSON.parse(text) : indented(text)),
   ]);
   const close = html("button", {type: "button", autofocus: true, onclick: () => dialog.close()}, "Close");
   const copy = copyButton("Copy as JSON", () => line);
-  const name = `${inText(event.topic)} ${offsetOf(event)}`;
   const said = html("p", {class: "bad", role: "status"});
   const remove = async () => {
     try {
-      if (!(await removeEvent(weir, event))) return;
-      put(row, html("td", {class: "soft", colspan: kColumns.length}, `${name} was removed.`));
-      // A copy has no listener that would show the event again.
-      row.replaceWith(row.cloneNode(true));
-      dialog.close();
+      if (await removeEvent(weir, event)) removed();
     } catch (error) {
       say(said, failure("The removal", error));
     }
@@ -85,10 +95,11 @@ function showEvent(weir, event, line, row) {
   const mayRemove = Boolean(weir.rights?.within("topic", event.topic).length);
   const removal = mayRemove && html("button", {type: "button", class: "plain", onclick: remove}, "Remove…");
   const dialog = showDialog(
-    name,
+    nameOf(event),
     html("div", {class: "buttons"}, close, copy, removal),
     said,
     html("dl", {tabindex: 0}, ...fields),
   );
   dialog.classList.add("event");
+  return dialog;
 }

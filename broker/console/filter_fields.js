@@ -1,4 +1,4 @@
-// The fields for the keys, or the headers, by which events are filtered: one at first, and more on request.
+// The fields for the keys, the headers or the sources by which events are filtered: one at first, and more on request.
 import {html, put} from "./draw.js";
 
 /** @param {string} name @param {string} [placeholder] */
@@ -16,7 +16,7 @@ export class FilterFields {
     const add = () => this.element.insertBefore(this.#newField(), this.#more).focus();
     const label = `Add a ${name}`;
     this.#more = html("button", {type: "button", class: "plain", "aria-label": label, title: label, onclick: add}, "+");
-    this.clear();
+    this.values = [];
   }
 
   /** Those that are not empty. */
@@ -24,7 +24,8 @@ export class FilterFields {
     return [...this.element.querySelectorAll("input")].flatMap((input) => input.value || []);
   }
 
-  clear() {
-    put(this.element, this.#newField(), this.#more);
+  set values(values) {
+    const filled = (values.length > 0 ? values : [""]).map((value) => Object.assign(this.#newField(), {value}));
+    put(this.element, ...filled, this.#more);
   }
 }

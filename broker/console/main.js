@@ -1,11 +1,12 @@
 // The page around the views: which one is shown, how the cluster is, and the login.
+import {address} from "./address.js";
 import {html, put, say} from "./draw.js";
 import {clock, count, duration, rate, things} from "./text.js";
-import {Weir, consoleOf} from "./weir.js";
+import {Weir, consoleOf, isDrained} from "./weir.js";
 
 /**
- * A module in views/. What follows a slash in the address is the view's own: `#topics/orders/new`.
- * @typedef {{title: string, start: (root: HTMLElement, weir: Weir) => () => void}} View
+ * A module in views/. Unless it `followsAddress` by itself, it starts again when the reader changes the address.
+ * @typedef {{title: string, followsAddress?: boolean, start: (root: HTMLElement, weir: Weir) => () => void}} View
  */
 
 /** @typedef {import("./rights.js").Rights} Rights */
@@ -35,6 +36,7 @@ const nav = /** @type {HTMLElement} */ (document.querySelector("nav"));
 
 let shown = "";
 let stop = () => {};
+let followsAddress = false;
 
 /** @type {Rights | null} */
 let shownFor = null;
@@ -47,7 +49,7 @@ function showLinks() {
 }
 
 async function show() {
-  const wanted = location.hash.slice(1).split("/")[0] || home;
+  const wanted = address().view || home;
   const views = wanted === null ? [] : offered();
   const name =
     weir.access === "login" ? "login" : ((views.find((view) => view.name === wanted) ?? views[0])?.name ?? "");
@@ -58,7 +60,7 @@ async function show() {
   if (name === shown) return;
   shown = name;
   stop();
-  stop = () => {};
+  [stop, followsAddress, weir.isStale] = [() => {}, false, false];
   document.querySelector("dialog")?.close();
   // Each view gets a new root, so one that is still loading cannot write into the next.
   const root = html("div", {class: "view " + name});
@@ -69,6 +71,7 @@ async function show() {
     const view = await import(`./views/${name}.js`);
     if (!root.isConnected) return;
     document.title = `${view.title} · weir`;
+    followsAddress = Boolean(view.followsAddress);
     stop = view.start(root, weir);
   } catch (error) {
     // A module that could not be loaded is not asked for again by the same page.
@@ -87,6 +90,8 @@ async function show() {
 function showState() {
   const {cluster, raft, access} = weir;
   element("login").hidden = !weir.isLoggedIn;
+  const stale = `Stale: ${cluster?.node ?? "this node"} may lack recent changes. What is shown is its own data.`;
+  say(element("stale"), weir.isStale ? stale : "");
   if (weir.rights?.name) {
     const {name, expires} = weir.rights;
     say(element("rights"), `${name}: ${weir.rights}` + (expires ? `, until ${clock(expires, "s")}` : ""));
@@ -108,8 +113,10 @@ function showState() {
   const {name, term} = raft.leader ?? {name: cluster.leader, term: cluster.term};
   const leads = name === null ? `no leader in term ${count(term)}` : `${name} leads term ${count(term)}`;
   const isLost = name !== null && raft.nodes.get(cluster.node)?.leader !== name;
+  const drained = cluster.members.filter((/** @type {any} */ member) => isDrained(member, cluster));
   const unhealthy = cluster.members.filter(
-    (/** @type {any} */ member) => member.healthy === false && raft.nodes.get(member.node)?.away === null,
+    (/** @type {any} */ member) =>
+      member.healthy === false && raft.nodes.get(member.node)?.away === null && !drained.includes(member),
   );
   const troubles = troublesOf(cluster);
   const parts = [
@@ -117,13 +124,15 @@ function showState() {
     leads,
     ...(isLost ? [`${cluster.node} does not hear it`] : []),
     ...unhealthy.map((/** @type {any} */ member) => `${member.node} is not healthy`),
+    ...drained.map((/** @type {any} */ member) => `${member.node} is out of service`),
     ...troubles,
     things(cluster.position, "event") + " published",
     rate(weir.rate),
   ];
   if (own?.fsync_p99_us) parts.push(`flush p99 ${duration(own.fsync_p99_us)}`);
-  const isWell = away === 0 && !isLost && unhealthy.length === 0 && troubles.length === 0;
-  put(element("state"), mark(name === null || cluster.writes_refused ? "bad" : isWell ? "good" : "warn"), parts.join(" · "));
+  const isWell = away === 0 && !isLost && unhealthy.length + drained.length === 0 && troubles.length === 0;
+  const tone = name === null || cluster.writes_refused ? "bad" : isWell ? "good" : "warn";
+  put(element("state"), mark(tone), parts.join(" · "));
   say(element("news"), leads);
 }
 
@@ -175,8 +184,16 @@ async function lookForDev() {
   show();
 }
 
-addEventListener("hashchange", show);
-element("logout").addEventListener("click", () => weir.logOut());
+addEventListener("hashchange", () => {
+  if (!followsAddress) shown = "";
+  show();
+});
+element("skip").addEventListener("click", (event) => {
+  // The address names the view.
+  event.preventDefault();
+  element("main").focus();
+});
+element("login").append(html("button", {id: "logout", class: "plain small", onclick: () => weir.logOut()}, "Log out"));
 weir.listen(() => {
   showState();
   if (weir.rights !== shownFor) {

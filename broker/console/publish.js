@@ -1,18 +1,22 @@
 // The form that publishes an event and can send the same request again, and the request as a command.
 import {html, put} from "./draw.js";
 import {kBroker} from "./stream.js";
-import {clock, inText, offsetOf} from "./text.js";
+import {clock, headerIn, inText, offsetOf} from "./text.js";
 import {Refusal} from "./weir.js";
 
 /** @typedef {{topic: string, partition?: number, offset: number, id: string | null, time: string,
  *   duplicate: boolean}} Stored */
-/** @typedef {{topic: string, id: string, key: string, headers: string, data: string}} Asked */
+/** @typedef {{topic: string, id: string, key: string, source: string, headers: string, data: string}} Asked */
 
 /**
- * In a path, '/' separates the levels of a topic.
+ * In a path, '/' separates the levels of a topic. Throws an error for those that a browser would resolve.
  * @param {string} topic
  */
-export const pathOf = (topic) => "/v1/events/" + topic.split("/").map(encodeURIComponent).join("/");
+export function pathOf(topic) {
+  const levels = topic.split("/");
+  if (levels.includes(".") || levels.includes("..")) throw new Error("A topic has no level “.” or “..”.");
+  return "/v1/events/" + levels.map(encodeURIComponent).join("/");
+}
 
 /**
  * For a shell.
@@ -66,9 +70,8 @@ function headersIn(text) {
   /** @type {Map<string, string>} */
   const headers = new Map();
   for (const line of text.split("\n").filter((one) => one.trim() !== "")) {
-    const [, name, value] = /^([\w!#$%&'*+.^`|~-]+)\s*:\s*(.+)$/.exec(line.trim()) ?? [];
-    if (name === undefined) throw new Error(`“${line}” is no header: write name: value, one on each line`);
-    const field = "Weir-H-" + name.toLowerCase();
+    const {name, value} = headerIn(line);
+    const field = "Weir-H-" + name;
     if (headers.has(field)) throw new Error(`the header “${name}” occurs twice`);
     headers.set(field, value);
   }
@@ -82,8 +85,8 @@ function headersIn(text) {
 const asBytes = (text) => Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
 
 /** @param {Asked} asked */
-function targetOf({topic, id, key}) {
-  const given = Object.entries({id, key}).filter(([, value]) => value !== "");
+function targetOf({topic, id, key, source}) {
+  const given = Object.entries({id, key, source}).filter(([, value]) => value !== "");
   const query = given.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
   return pathOf(topic) + (query && "?" + query);
 }
@@ -123,13 +126,21 @@ export function publishForm(weir, {onstored}) {
     topic: html("input", {...named("Topic", "topic"), required: true}),
     id: html("input", {...named("Id", "no id"), value: `${first}-${number}`}),
     key: html("input", named("Key", "no key")),
+    source: html("input", named("Source", "no source")),
     headers: html("textarea", {...named("Headers", "header: value"), rows: 1}),
     data: html("textarea", {...named("Data", "data, as JSON or text"), rows: 1, required: true}),
   };
-  const again = html("button", {type: "button", class: "plain", disabled: true}, "Send again");
+  const repeat = () => last && send(last);
+  const again = html("button", {type: "button", class: "plain", disabled: true, onclick: repeat}, "Send again");
   const said = html("p", {class: "answer", role: "status"});
   /** @type {Asked | null} */
   let last = null;
+  // The suggested id stays with the event that it was sent with, so that Publish twice stores that once.
+  const renewId = () => {
+    const isUsed = fields.id.value === `${first}-${number}` && last?.id === fields.id.value;
+    if (isUsed) fields.id.value = `${first}-${++number}`;
+  };
+  for (const field of Object.values(fields)) if (field !== fields.id) field.addEventListener("input", renewId);
 
   /** @param {Asked} asked */
   async function send(asked) {
@@ -149,18 +160,21 @@ export function publishForm(weir, {onstored}) {
           ? `Known: id ${stored.id} is ${place} since ${clock(stored.time)}. Nothing was stored twice.`
           : `Stored as ${place}, ${durabilityOf(answer.headers)}.`,
       );
-      if (!stored.duplicate && fields.id.value === `${first}-${number}`) fields.id.value = `${first}-${++number}`;
       onstored(stored);
     } catch (error) {
       said.className = "answer bad";
-      if (!(error instanceof Refusal)) return put(said, String(error));
+      if (!(error instanceof Refusal)) return put(said, `Not stored: ${/** @type {Error} */ (error).message}`);
       put(said, `${error.isOutcomeUnknown ? "Perhaps stored, perhaps not" : "Not stored"}: ${error.message}`);
     }
   }
 
+  const submit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    return send(value());
+  };
   const form = html(
     "form",
-    {class: "publish"},
+    {class: "publish", onsubmit: submit},
     ...Object.values(fields),
     html("button", {}, "Publish"),
     again,
@@ -170,13 +184,9 @@ export function publishForm(weir, {onstored}) {
     topic: fields.topic.value.trim(),
     id: fields.id.value,
     key: fields.key.value,
+    source: fields.source.value,
     headers: fields.headers.value,
     data: fields.data.value,
   });
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    send(value());
-  });
-  again.addEventListener("click", () => last && send(last));
   return {element: html("div", {}, form, said), fields};
 }

@@ -16,6 +16,27 @@ export const count = (number) => (number === null || number === undefined ? "–
 export const offsetOf = ({partition, offset}) => (partition ? `${partition}:` : "") + count(offset);
 
 /**
+ * Reads an offset as the console writes it, or with other separators. Null if the text is none.
+ * @param {string} text
+ */
+export function offsetIn(text) {
+  const [, partition, offset] = /^(?:(\d+):)?(\d+|\d{1,3}(?:[,.'’_\s]\d{3})+)$/.exec(text) ?? [];
+  if (offset === undefined) return null;
+  return {partition: partition === undefined ? undefined : Number(partition), offset: Number(offset.replace(/\D/g, ""))};
+}
+
+/**
+ * Reads `region: eu`, for publishing and for filters. Throws an error if the text is no header.
+ * @param {string} text
+ */
+export function headerIn(text) {
+  const [, name, value] = /^(?:weir-h-)?([\w!#$%&'*+.^`|~-]+)\s*:\s*(.*)$/i.exec(text.trim()) ?? [];
+  if (name === undefined) throw new Error(`“${text}” is no header: write name: value`);
+  if (/^\s*ce-source\s*:/i.test(text)) throw new Error("ce-source is the event's source: use the field for that");
+  return {name: name.toLowerCase(), value};
+}
+
+/**
  * 2 events, 1 event
  * @param {number} number
  * @param {string} thing

@@ -18,6 +18,8 @@ const kClusterMsMax = 5000;
 /** A reconnect asks for a little more than it missed: what comes twice is known by its number. */
 const kOverlapMs = 1000;
 const kHistoryMsMax = 5000;
+/** The routes that read replicated state. A stale node serves them only to those who accept that. */
+const kReadsState = /^\/v1\/(events|ids|topics|groups|transactions|tokens|revocations)\b/;
 
 /** An answer other than the wished one. */
 export class Refusal extends Error {
@@ -66,6 +68,8 @@ export class Weir {
   why = "";
   /** Why the consensus cannot be watched. */
   unwatched = "";
+  /** Whether the latest read of replicated state was marked as stale. */
+  isStale = false;
   raft = new Raft();
   /** Events a second, over the last seconds. */
   rate = 0;
@@ -83,7 +87,8 @@ export class Weir {
   /** @type {Stream | null} */
   #watch = null;
   #watchers = 0;
-  #watchEnded = 0;
+  /** Since when the watch has told nothing, in ms since 1970; 0 while it does. */
+  watchEnded = 0;
 
   /**
    * Calls back when `cluster`, `access` or `unwatched` has changed.
@@ -113,13 +118,19 @@ export class Weir {
     const control = new AbortController();
     const isLook = path.split("?")[0] === "/v1/cluster";
     const tooLate = setTimeout(() => control.abort(), isLook ? kClusterMsMax : kAnswerMsMax);
+    const acceptsStale = method === "GET" && kReadsState.test(path) && !path.includes("consistency=");
+    const stale = acceptsStale ? (path.includes("?") ? "&" : "?") + "consistency=stale" : "";
     try {
-      const response = await fetch(kBroker + path, {
+      const response = await fetch(kBroker + path + stale, {
         method,
         body,
         headers: {...bearer(token), ...kAgentHeader, ...headers},
         signal: control.signal,
       });
+      if (acceptsStale && response.status < 500 && this.isStale !== response.headers.has("Weir-Stale")) {
+        this.isStale = !this.isStale;
+        this.#changed();
+      }
       if (response.ok) return {status: response.status, headers: response.headers, text: await response.text()};
       const why = await reason(response);
       // A refusal of another token than the login's says nothing about the login.
@@ -191,7 +202,7 @@ export class Weir {
   #forget() {
     this.#watch?.stop();
     [this.#watch, this.cluster, this.rights] = [null, null, null];
-    [this.raft, this.unwatched, this.#watchEnded] = [new Raft(), "", 0];
+    [this.raft, this.unwatched, this.watchEnded] = [new Raft(), "", 0];
   }
 
   // --- the cluster
@@ -269,14 +280,14 @@ export class Weir {
   }
 
   #openWatch() {
-    if (this.#watch) this.#watchEnded = Date.now();
+    if (this.#watch) this.watchEnded ||= Date.now();
     this.#watch?.stop();
     this.#watch = new Stream({
       path: () => `/v1/raft/watch?cluster=true&fine=${this.#watchers > 0}` + this.#since(),
       headers: this.credentials,
       take: (line) => this.#take(JSON.parse(line)),
       tell: (state, why) => {
-        if (state !== "open") this.#watchEnded ||= Date.now();
+        if (state !== "open") this.watchEnded ||= Date.now();
         if (state !== "open") this.raft.stale();
         this.unwatched = state === "open" ? "" : why;
         this.#changed();
@@ -285,6 +296,8 @@ export class Weir {
   }
   /** @param {any} line */
   #take(line) {
+    // Only now: a retry that fails must ask for the same time again.
+    this.watchEnded = 0;
     this.raft.take(line);
     const {event, node, position} = line;
     if (event === "apply" && node === this.cluster?.node) this.#told = {at: performance.now(), position};
@@ -292,10 +305,9 @@ export class Weir {
     if (event === "configuration") this.#spared = kSparedMax;
   }
   #since() {
-    if (this.#watchEnded === 0) return "";
+    if (this.watchEnded === 0) return "";
     const late = Math.max(0, ...[...this.raft.nodes.values()].map((node) => node.lag_ms));
-    const since = Math.round((this.#watchEnded - late - kOverlapMs) * 1000);
-    this.#watchEnded = 0;
+    const since = Math.round((this.watchEnded - late - kOverlapMs) * 1000);
     return "&since=" + since;
   }
 
@@ -318,6 +330,12 @@ export class Weir {
     }, kHistoryMsMax);
   }
 }
+
+/**
+ * @param {{node: string, phase?: string}} member
+ * @param {{node: string, phase: string}} cluster
+ */
+export const isDrained = (member, cluster) => (member.node === cluster.node ? cluster : member).phase === "draining";
 
 /**
  * The URL of a member's own console. Null if it has none, as one proxy serves it and others.

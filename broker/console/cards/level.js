@@ -1,4 +1,5 @@
 // The card that lists one level of the topics, a page at a time. The broker sums up everything below each branch.
+import {address, remember} from "../address.js";
 import {card, html, put, say} from "../draw.js";
 import {clock, count, rate, size, things} from "../text.js";
 
@@ -73,8 +74,15 @@ export class LevelCard {
   choose(pattern) {
     this.#chosen = pattern;
     const level = levelOf(pattern);
-    if (level === this.#level) return this.#draw();
-    [this.#level, this.#filter.value, this.#entries] = [level, "", []];
+    const {query} = address();
+    const [prefix, pages] = [query.get("prefix") ?? "", ["", ...query.getAll("after")]];
+    const isSame = prefix === this.#filter.value && String(pages) === String(this.#pages);
+    // The list stays as it is while topics are chosen from it.
+    if (level === this.#level && (isSame || String(query) === "")) {
+      this.#remember();
+      return this.#draw();
+    }
+    [this.#level, this.#filter.value, this.#entries] = [level, prefix, []];
     const names = level.split("/").slice(0, -1);
     const steps = names.flatMap((name, i) => [
       " / ",
@@ -82,13 +90,18 @@ export class LevelCard {
     ]);
     put(this.#path, ...(level === "" ? [] : [html("a", {href: linkTo("**")}, "top"), ...steps]));
     this.#draw();
-    this.#turnTo([""]);
+    this.#turnTo(pages);
+  }
+
+  #remember() {
+    remember("topics", {prefix: this.#filter.value, after: this.#pages});
   }
 
   /** @param {string[]} pages @param {number} [pause_ms] */
   #turnTo(pages, pause_ms = 0) {
     this.stop();
     this.#pages = pages;
+    this.#remember();
     this.#back.disabled = this.#next.disabled = true;
     this.#before.published.clear();
     this.#timer = window.setTimeout(() => this.#poll(this.#round), pause_ms);
@@ -154,15 +167,12 @@ export class LevelCard {
   }
 
   #draw() {
-    const focused = this.#list.contains(document.activeElement) && document.activeElement?.getAttribute("href");
     const head = html(
       "p",
       {class: "row head"},
       ...["Topic", "Events", "Rate", "Size"].map((name) => html("span", {}, name)),
     );
-    const rows = this.#entries.map((entry) => this.#row(entry));
-    put(this.#list, head, ...rows);
-    rows.find((row) => row.getAttribute("href") === focused)?.focus({preventScroll: true});
+    put(this.#list, head, ...this.#entries.map((entry) => this.#row(entry)));
   }
 
   /** @param {Entry} entry */

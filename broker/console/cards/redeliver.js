@@ -1,6 +1,6 @@
 // The two ways to give a group events again: seek, and replay of its dead letters. Both ask first.
 import {ask, card, html, say} from "../draw.js";
-import {count, fromClock, isPattern, things} from "../text.js";
+import {count, fromClock, isPattern, offsetIn, offsetOf, things} from "../text.js";
 import {failure} from "../weir.js";
 
 /** @typedef {import("../weir.js").Weir} Weir */
@@ -20,11 +20,8 @@ const input = (name, placeholder) => html("input", {name, placeholder, spellchec
  */
 function actionForm(verb, act, ...fields) {
   const said = html("p", {class: "answer", role: "status"});
-  let isBusy = false;
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (isBusy) return;
-    isBusy = true;
     said.classList.remove("bad");
     say(said, "");
     try {
@@ -33,7 +30,6 @@ function actionForm(verb, act, ...fields) {
       said.classList.add("bad");
       say(said, failure(verb, error));
     }
-    isBusy = false;
   };
   const form = html("form", {class: "stacked", onsubmit: submit}, ...fields, html("button", {}, verb + "…"));
   return html("div", {class: verb.toLowerCase() + "-form"}, form, said);
@@ -48,14 +44,14 @@ export function seekCard(weir, name) {
 
   async function seek() {
     const wanted = to.value.trim();
-    const isOffset = /^\d+$/.test(wanted);
-    const named = (isOffset && !topicField.hidden && topic.value.trim()) || undefined;
-    const place = isOffset ? `offset ${wanted}${named ? ` of ${named}` : ""}` : wanted;
+    const at = offsetIn(wanted);
+    const named = (at && !topicField.hidden && topic.value.trim()) || undefined;
+    const place = at ? `offset ${offsetOf(at)}${named ? ` of ${named}` : ""}` : wanted;
     const effect =
       "All leases are cancelled. Events before that point are skipped, even if they are unfinished. " +
       "Events after it are delivered, even if they were finished.";
     if (!(await ask(`Move ${name} to ${place}?`, effect, `Move ${name}`))) return "";
-    const change = isOffset ? {offset: Number(wanted), topic: named} : {cursor: fromClock(wanted)};
+    const change = at ? {...at, topic: named} : {cursor: fromClock(wanted)};
     return `Moved to the cursor ${(await weir.send("PUT", groupPath(name), change)).cursor}.`;
   }
 
@@ -82,9 +78,11 @@ export function replayCard(weir, name) {
       report(`Counting: ${count(found.matched)}…`);
     }
     if (found.matched === 0) return "No dead letter matches.";
+    const fresh = found.matched - found.duplicates;
+    if (fresh === 0) return "All dead letters that match were replayed before.";
     report("");
-    const effect = `Only the workers of ${name} get these events again. Those that were replayed before are skipped.`;
-    if (!(await ask(`Replay ${things(found.matched, "dead letter")}?`, effect, "Replay"))) return "";
+    const effect = `Only the workers of ${name} get these events again.`;
+    if (!(await ask(`Replay ${things(fresh, "dead letter")}?`, effect, "Replay"))) return "";
     // `until` leaves out what has died since it was counted.
     for await (found of replayPages(weir, name, {...filter, until: found.until})) {
       report(`Replaying: ${count(found.replayed)}…`);

@@ -1,5 +1,5 @@
 // The transactions of Kafka's clients that are open or being published. An open one can be aborted.
-import {ask, card, html, put, say} from "../draw.js";
+import {ask, card, html, keepFocus, put, say} from "../draw.js";
 import {age, count, size, things, urlName} from "../text.js";
 import {failure} from "../weir.js";
 
@@ -47,7 +47,8 @@ export function transactionsCard(weir) {
   function rowOf(transaction) {
     const {state, number, age_ms, timeout_ms, records, bytes} = transaction;
     // With the number, the button of another transaction never passes for this one.
-    const button = {class: "plain small", "data-number": number, onclick: () => abort(transaction)};
+    const key = `abort ${nameOf(transaction)} ${number}`;
+    const button = {class: "plain small", "data-key": key, onclick: () => abort(transaction)};
     const parts = [
       html("bdi", {class: "mono"}, nameOf(transaction)),
       state,
@@ -68,12 +69,14 @@ export function transactionsCard(weir) {
     if (oldest.length < transactions.length) say(said, `${cut} To list all: weir txn ls`);
     else say(said, table.hidden ? "No transaction is open." : "");
     // Only the cells that differ are replaced, so that a button keeps the focus.
-    oldest.map(rowOf).forEach((row, i) => {
-      const old = body.rows[i];
-      if (!old) body.append(row);
-      else [...row.cells].forEach((cell, k) => old.cells[k].isEqualNode(cell) || old.cells[k].replaceWith(cell));
+    keepFocus(body, () => {
+      oldest.map(rowOf).forEach((row, i) => {
+        const old = body.rows[i];
+        if (!old) body.append(row);
+        else [...row.cells].forEach((cell, k) => old.cells[k].isEqualNode(cell) || old.cells[k].replaceWith(cell));
+      });
+      while (body.rows.length > oldest.length) body.deleteRow(-1);
     });
-    while (body.rows.length > oldest.length) body.deleteRow(-1);
   }
 
   async function load() {

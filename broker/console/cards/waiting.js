@@ -1,6 +1,6 @@
 // The oldest events that one group has failed to process: which they are, why, and what is queued behind them.
 // Each can be retried, dead-lettered or skipped.
-import {ask, card, html, put, say} from "../draw.js";
+import {ask, card, html, keepFocus, put, say} from "../draw.js";
 import {age, clock, count, offsetOf, things} from "../text.js";
 import {failure} from "../weir.js";
 
@@ -48,9 +48,13 @@ export function waitingCard(weir, name) {
     const mayDie = group.dead_letter && range.due !== null && range.first_cursor;
     const offered = kActions.filter(({action}) => action !== "dead-letter" || mayDie);
     const button = (/** @type {(typeof kActions)[number]} */ what) =>
-      html("button", {class: "plain small", onclick: () => resolve(range, what)}, what.verb + (what.effect && "…"));
-    // With the cursor, the buttons of another event never pass for these.
-    return html("div", {class: "buttons", "data-cursor": cursorOf(range)}, ...offered.map(button));
+      html(
+        "button",
+        // With the cursor, the buttons of another event never pass for these.
+        {class: "plain small", "data-key": `${what.action} ${cursorOf(range)}`, onclick: () => resolve(range, what)},
+        what.verb + (what.effect && "…"),
+      );
+    return html("div", {class: "buttons"}, ...offered.map(button));
   }
 
   /** @param {Group} group  from the response for this group alone */
@@ -69,7 +73,7 @@ export function waitingCard(weir, name) {
     const [before, after] = [table, body].map((part) => [...part.querySelectorAll("td")]);
     const hasSameShape = before.length === after.length && table.querySelectorAll("th").length === heads.length;
     if (!hasSameShape) return put(table, html("thead", {}, html("tr", {}, ...heads)), body);
-    before.forEach((old, i) => old.isEqualNode(after[i]) || old.replaceWith(after[i]));
+    keepFocus(table, () => before.forEach((old, i) => old.isEqualNode(after[i]) || old.replaceWith(after[i])));
   }
   return {element, draw};
 }

@@ -1,4 +1,5 @@
 // Who is connected to any member, who causes the load and who lags; and the users who are signed out or banned.
+import {keepInAddress} from "../address.js";
 import {ask, card, html, put, say} from "../draw.js";
 import {clock, count, size} from "../text.js";
 import {failure} from "../weir.js";
@@ -73,6 +74,7 @@ function connectionList(weir, revoke) {
   const more = html("p", {class: "note"});
   const said = html("p", {class: "bad", role: "status"});
   let newest = 0;
+  keepInAddress("clients", {sort, principal, topic, own: withOwn});
 
   async function load() {
     const number = ++newest;
@@ -105,7 +107,7 @@ function connectionList(weir, revoke) {
   const ban = (/** @type {string} */ subject) => revoke(subject, true).then(load);
   const submit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    load();
+    return load();
   };
   const own = html("label", {}, withOwn, " consoles and members too");
   const form = html("form", {onsubmit: submit}, sort, principal, topic, html("button", {}, "Refresh"), own);
@@ -149,6 +151,7 @@ function revocationList(weir) {
   const body = html("tbody");
   const more = html("p", {class: "note"});
   const said = html("p", {class: "bad", role: "status"});
+  keepInAddress("clients", {subject});
 
   async function load() {
     try {
@@ -178,7 +181,7 @@ function revocationList(weir) {
   const lift = (/** @type {string} */ name) => change("DELETE", name);
   const search = (/** @type {Event} */ event) => {
     event.preventDefault();
-    load();
+    return load();
   };
   const buttons = [
     html("button", {}, "Search"),

@@ -2,7 +2,7 @@
 import {bucketCard} from "../cards/bucket.js";
 import {ask, card, drawnLater, html, put, say} from "../draw.js";
 import {age, count, duration, list, size} from "../text.js";
-import {consoleOf, failure} from "../weir.js";
+import {consoleOf, failure, isDrained} from "../weir.js";
 
 export const title = "Cluster";
 
@@ -11,7 +11,7 @@ export const title = "Cluster";
 /**
  * @typedef {{node: string, role: string | null, match_index: number | null, healthy: boolean | null, why?: string,
  *   http: string | null, raft: string | null, fsync_p99_us: number | null, disk_bytes: number | null,
- *   packs?: number | null, pack_bytes?: number | null, uptime_ms: number | null,
+ *   packs?: number | null, pack_bytes?: number | null, uptime_ms: number | null, phase?: string,
  *   bucket?: import("../cards/bucket.js").Bucket}} Member
  */
 
@@ -75,9 +75,13 @@ function members(weir) {
     const {cluster, raft} = weir;
     const leader = raft.leader?.name ?? cluster.leader;
     const rows = cluster.members.map((/** @type {Member} */ one) =>
-      row(one, raft.node(one.node), {leader, url: consoleOf(one, cluster), transfer: weir.rights?.isAdmin && transfer}),
+      row(one, raft.node(one.node), {
+        leader,
+        url: consoleOf(one, cluster),
+        isOut: isDrained(one, cluster),
+        transfer: weir.rights?.isAdmin && transfer,
+      }),
     );
-    // A button that has the focus keeps it while nothing has changed.
     const key = rows.map((/** @type {HTMLElement} */ one) => one.textContent).join();
     if (key !== before) put(body, ...rows);
     before = key;
@@ -89,34 +93,36 @@ function members(weir) {
 function service(weir) {
   const state = html("p");
   const said = html("p", {role: "status", class: "answer"});
-  const out = html("button", {type: "button", class: "plain"}, "Take it out of service…");
-  const back = html("button", {type: "button"}, "Put it back");
-  out.addEventListener("click", async () => {
+  const drain = async () => {
     const {node} = weir.cluster;
     const effect =
       "It hands leadership over, takes no more writes, and sends its readers to other nodes. " +
       "It still votes and answers reads.";
     if (!(await ask(`Take ${node} out of service?`, effect, `Take ${node} out`))) return;
     await report(said, weir.send("POST", "/v1/cluster/drain"), (now) => `${now.node} takes no more writes.`);
-  });
-  back.addEventListener("click", () =>
-    report(said, weir.send("DELETE", "/v1/cluster/drain"), (now) => `${now.node} serves again.`),
-  );
+  };
+  const resume = () => report(said, weir.send("DELETE", "/v1/cluster/drain"), (now) => `${now.node} serves again.`);
+  // One button, so that the focus stays on it.
+  const button = html("button", {type: "button", hidden: true, onclick: () => (isOut ? resume() : drain())});
+  let isOut = false;
   const draw = () => {
     const {node, phase} = weir.cluster;
-    say(state, `${node} is ${phase === "draining" ? "out of service" : phase}.`);
-    const mayChange = Boolean(weir.rights?.isAdmin);
-    [out.hidden, back.hidden] = [!mayChange || phase === "draining", !mayChange || phase !== "draining"];
+    isOut = phase === "draining";
+    say(state, `${node} is ${isOut ? "out of service" : phase}.`);
+    say(button, isOut ? "Put it back" : "Take it out of service…");
+    button.classList.toggle("plain", !isOut);
+    button.hidden = !weir.rights?.isAdmin;
   };
-  return {element: card("This node", null, state, out, back, said), draw};
+  return {element: card("This node", null, state, button, said), draw};
 }
 
 /**
  * @param {Member} member
  * @param {RaftNode} known
- * @param {{leader: string | null, url: string | null, transfer?: false | ((name: string) => void)}} around
+ * @param {{leader: string | null, url: string | null, isOut: boolean,
+ *   transfer?: false | ((name: string) => Promise<void>)}} around
  */
-function row(member, known, {leader, url, transfer}) {
+function row(member, known, {leader, url, isOut, transfer}) {
   const leads = member.node === leader;
   const role =
     known.away !== null ? `away: ${known.away}` : leads ? "leader" : (member.role ?? (known.role || "role unknown"));
@@ -126,7 +132,8 @@ function row(member, known, {leader, url, transfer}) {
   const cell = (/** @type {string} */ name, /** @type {any[]} */ ...parts) =>
     html("td", {"data-name": name, class: parts[0] === null ? "soft" : null}, parts[0] ?? "unknown", ...parts.slice(1));
   const flush = member.fsync_p99_us;
-  const canLead = !leads && leader !== null && member.role !== "learner" && known.away === null;
+  const canLead = !leads && leader !== null && member.role !== "learner" && known.away === null && !isOut;
+  const lead = {type: "button", class: "plain small", "data-key": "lead " + member.node};
   return html(
     "tr",
     {},
@@ -136,9 +143,10 @@ function row(member, known, {leader, url, transfer}) {
       html("b", {class: leads ? "leads" : ""}, member.node),
       " ",
       html("span", {class: known.away === null ? null : "bad"}, role),
+      isOut && html("div", {class: "warn"}, "out of service"),
       html("div", {}, address),
     ),
-    cell("Log", ...progress(known, member)),
+    cell("Log", ...progress(known, member, isOut)),
     cell("Disk", member.disk_bytes === null ? null : size(member.disk_bytes), packsOf(member)),
     cell("Flush", flush === null ? null : duration(flush)),
     cell("Up", member.uptime_ms === null ? null : age(member.uptime_ms)),
@@ -147,7 +155,7 @@ function row(member, known, {leader, url, transfer}) {
       {class: "actions"},
       canLead &&
         transfer &&
-        html("button", {type: "button", class: "plain small", onclick: () => transfer(member.node)}, "Make leader…"),
+        html("button", {...lead, onclick: () => transfer(member.node)}, "Make leader…"),
     ),
   );
 }
@@ -158,8 +166,8 @@ function packsOf({packs, pack_bytes}) {
   return html("div", {class: "soft"}, `${size(pack_bytes ?? 0)} in ${count(packs)} ${packs === 1 ? "pack" : "packs"}`);
 }
 
-/** @param {RaftNode} node @param {Member} member */
-function progress(node, member) {
+/** @param {RaftNode} node @param {Member} member @param {boolean} isOut */
+function progress(node, member, isOut) {
   if (node.snapshot) {
     const {sent, size: all} = node.snapshot;
     return [
@@ -168,8 +176,8 @@ function progress(node, member) {
     ];
   }
   const disk = Math.max(node.disk, member.match_index ?? 0);
-  const health =
-    member.healthy === false && node.away === null ? html("div", {class: "bad"}, member.why ?? "not healthy") : null;
+  const isUnhealthy = member.healthy === false && node.away === null && !isOut;
+  const health = isUnhealthy ? html("div", {class: "bad"}, member.why ?? "not healthy") : null;
   const behind =
     node.applied > 0 && disk > node.applied ? html("div", {class: "soft"}, `${count(node.applied)} applied`) : null;
   // No member's log is empty: its first entry names the members.
@@ -181,9 +189,7 @@ function progress(node, member) {
 /** @param {Weir} weir */
 function digests(weir) {
   const said = html("p", {role: "status"}, "Each node keeps a digest of all that it has applied.");
-  const button = html("button", {type: "button", class: "plain"}, "Compare now");
-  button.addEventListener("click", async () => {
-    button.disabled = true;
+  const compare = async () => {
     said.className = "";
     say(said, "comparing…");
     try {
@@ -198,7 +204,7 @@ function digests(weir) {
       said.className = "bad";
       say(said, `Not compared: ${/** @type {Error} */ (error).message}.`);
     }
-    button.disabled = false;
-  });
+  };
+  const button = html("button", {type: "button", class: "plain", onclick: compare}, "Compare now");
   return card("Same data everywhere?", null, said, button);
 }

@@ -1,15 +1,17 @@
 // Consumer groups: whether each is moving, who holds events, and what was given up. `#groups/NAME` adds what holds
 // that group up, and the forms for seek and replay. Open transactions of Kafka's clients follow.
+import {address, keepInAddress, remember} from "../address.js";
 import {kafkaCard} from "../cards/kafka.js";
 import {linkTo} from "../cards/level.js";
 import {replayCard, seekCard} from "../cards/redeliver.js";
 import {transactionsCard} from "../cards/transactions.js";
 import {waitingCard} from "../cards/waiting.js";
-import {card, html, put, say, svg} from "../draw.js";
+import {card, html, keepFocus, put, say, svg} from "../draw.js";
 import {kafkaProgressOf, progressOf} from "../progress.js";
 import {age, clock, count, things, urlName} from "../text.js";
 
 export const title = "Groups";
+export const followsAddress = true;
 
 /** @typedef {import("../weir.js").Weir} Weir */
 /** @typedef {import("../progress.js").Group} Group */
@@ -27,7 +29,7 @@ const kFreshMsPerGroup = 1;
 const kChart = {width: 130, height: 26};
 const kHeads = ["Group", "State", "Reads", "Unfinished", "Last two minutes", "Held by workers", "Given up"];
 
-const chosenName = () => location.hash.slice("#groups/".length);
+const chosenName = () => address().name;
 
 /**
  * The name as it stands in a path and in the address. That of a Kafka group may be any bytes.
@@ -101,6 +103,7 @@ function groupList(weir) {
   const filter = html("input", {"aria-label": "Find by name", placeholder: "name", hidden: true, spellcheck: "false"});
   const element = card("Groups", note, filter, table, said);
   element.classList.add("wide");
+  keepInAddress("groups", {find: filter});
 
   /** @param {(Group | KafkaGroup)[]} groups @param {Map<string, number>} letters  how many events each dead-letter topic has */
   function draw(groups, letters) {
@@ -111,8 +114,10 @@ function groupList(weir) {
       const row = before.get(name) ?? {element: newRow(group), points: []};
       row.points = [...row.points, group.kind ? group.lag : group.unfinished].slice(-kPointsMax);
       row.element.classList.toggle("current", name === chosenName());
-      for (const cell of row.element.querySelectorAll("td")) cell.remove();
-      row.element.append(...(group.kind ? kafkaCells(group, row.points) : cellsOf(group, row.points, letters)));
+      keepFocus(row.element, () => {
+        for (const cell of row.element.querySelectorAll("td")) cell.remove();
+        row.element.append(...(group.kind ? kafkaCells(group, row.points) : cellsOf(group, row.points, letters)));
+      });
       rows.set(name, row);
     }
     const elements = [...rows.values()].map((row) => row.element);
@@ -130,6 +135,9 @@ function groupList(weir) {
 
   /** Returns the groups in the list. */
   async function load() {
+    // The link of a group has no filter, and keeps the one that is there.
+    filter.value = address().query.get("find") ?? filter.value;
+    remember("groups", {find: filter.value});
     try {
       if (groups.length <= kRowsMax || performance.now() >= freshUntil) {
         ({groups} = await weir.get("/v1/groups"));

@@ -42,8 +42,8 @@ function cluster(playground, history) {
   // A number that changes all the time must not be read out each time.
   const checked = html("output", {"aria-live": "off"});
   const trouble = html("p", {class: "bad", role: "status"});
-  const mend = html("button", {type: "button", class: "plain mend"}, "Mend everything");
-  mend.addEventListener("click", () => playground.order({do: "mend"}).catch(() => {}));
+  const onclick = () => playground.order({do: "mend"}).catch(() => {});
+  const mend = html("button", {type: "button", class: "plain mend", onclick}, "Mend everything");
   const draw = drawnLater(() => {
     ring.draw();
     say(since, reign(playground.raft, history));

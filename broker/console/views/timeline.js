@@ -1,6 +1,7 @@
 // What has happened: who led when, how it stood at a moment, and each step in words. It can be replayed, saved, and
 // opened elsewhere; a file is what `weir raft watch --json` prints.
-import {card, drawnLater, html, put, say, set} from "../draw.js";
+import {address, remember} from "../address.js";
+import {card, drawnLater, html, put, say, scrolling, set} from "../draw.js";
 import {Ring} from "../drawings/ring.js";
 import {Timeline, kMarks} from "../drawings/timeline.js";
 import {History, words} from "../history.js";
@@ -27,6 +28,8 @@ const kLength = 600;
 const kLeast = kSecond;
 const kRowsMax = 200;
 const kEveryMs = 1000;
+const kAddressEveryMs = 400;
+const kStepButton = {class: "time mono", tabindex: -1};
 /** A pointer that moves less than this has clicked. */
 const kClickPixels = 4;
 
@@ -86,6 +89,10 @@ class TimelineView {
     this.#ring = new Ring(weir.raft);
     this.#past = new Past(weir.raft.history);
     this.#replay = new Replay(weir.raft.history, (time) => this.#goTo(time));
+    const {query} = address();
+    const numberOf = (/** @type {string} */ name) =>
+      /^\d+$/.test(query.get(name) ?? "") ? Number(query.get(name)) : null;
+    [this.#length, this.#end, this.#moment] = [numberOf("seconds") ?? kLength, numberOf("end"), numberOf("moment")];
   }
 
   cards() {
@@ -123,7 +130,7 @@ class TimelineView {
     const steps = card(
       "What happened",
       `The latest first, at most ${count(kRowsMax)}, without pre-votes.`,
-      html("div", {class: "scrolls", tabindex: 0, role: "group", "aria-label": "Steps"}, table),
+      scrolling("Steps", table),
     );
     steps.classList.add("wide");
     this.#listen();
@@ -160,7 +167,9 @@ class TimelineView {
     return this.#past.history;
   }
   get #now() {
-    return this.#file === "" ? Date.now() * 1000 : (this.#history.events.at(-1)?.time ?? 0) + kSecond / 10;
+    if (this.#file !== "") return (this.#history.events.at(-1)?.time ?? 0) + kSecond / 10;
+    // Nothing is known of the time since this page has lost its broker.
+    return ((this.#weir.access === "unreachable" && this.#weir.watchEnded) || Date.now()) * 1000;
   }
   get #first() {
     return this.#history.events[0]?.time ?? this.#now;
@@ -197,7 +206,16 @@ class TimelineView {
     this.#lengths.forEach((button, i) => set(button, {"aria-pressed": String(kLengths[i][1] === this.#length)}));
     say(this.#play, this.#replay.speed > 0 ? "Stop" : "Replay");
     this.#drawRows(time);
+    this.#remember();
   });
+
+  /** Browsers allow only a few changes of the address a second. A file has no address. */
+  #remember = drawnLater(() => {
+    if (!this.#place.isConnected) return;
+    const text = (/** @type {number | null} */ value) => (value === null || this.#file ? "" : String(Math.round(value)));
+    const seconds = text(this.#length === kLength ? null : this.#length);
+    remember("timeline", {seconds, end: text(this.#end), moment: text(this.#moment)});
+  }, kAddressEveryMs);
 
   /** @param {number} time */
   #drawRows(time) {
@@ -215,7 +233,7 @@ class TimelineView {
           {},
           html(
             "button",
-            {type: "button", class: "time mono", onclick: () => this.#goTo(event.time)},
+            {...kStepButton, "data-key": event.node + event.seq, onclick: () => this.#goTo(event.time)},
             clock(event.time),
           ),
         ),
@@ -223,7 +241,6 @@ class TimelineView {
         html("td", {}, words(event)),
       ),
     );
-    // A button that has the focus keeps it.
     const key = shown.map((event) => event.node + event.seq).join() + shown.indexOf(current ?? shown[0]) + this.#moment;
     if (this.#rows.dataset.key !== key)
       put(

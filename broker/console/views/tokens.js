@@ -1,4 +1,5 @@
 // The tokens of the cluster with their rights, and forms that create and remove them.
+import {keepInAddress} from "../address.js";
 import {ask, card, html, put, say} from "../draw.js";
 import {copyButton} from "../publish.js";
 import {clock, count} from "../text.js";
@@ -16,8 +17,9 @@ export const title = "Tokens";
 const kRowsMax = 200;
 
 const pathOf = (/** @type {string} */ name) => "/v1/tokens/" + encodeURIComponent(name);
-/** Spaces separate rights. A comma without one may be part of a topic's name. */
-const rightsIn = (/** @type {string} */ text) => text.split(/,?\s+/).filter(Boolean);
+/** Spaces separate rights. A comma may be part of a topic's name, so it does only before another right. */
+const kBetweenRights = /,?\s+|,(?=(?:pub|pub-self|sub|topic|group|txn):|(?:admin|metrics|revoke)(?:[,\s]|$))/;
+const rightsIn = (/** @type {string} */ text) => text.split(kBetweenRights).filter(Boolean);
 
 /**
  * @param {HTMLElement} root
@@ -72,6 +74,7 @@ function tokenList(weir) {
     await weir.send("DELETE", pathOf(name)).catch((error) => say(said, failure(`Removing ${name}`, error)));
     await load();
   }
+  keepInAddress("tokens", {find: search});
   search.addEventListener("input", draw);
   const note = "A token in --admin-token-file is not listed.";
   return {element: card("Tokens", note, search, table, more, said), load};
@@ -105,17 +108,20 @@ function creation(weir, created) {
   const rate = input("rate", "no limit, or such as 20/s");
   const byteRate = input("byte_rate", "no limit, or such as 1MiB/s");
   const said = html("div", {class: "answer", role: "status"});
+  const failed = html("p", {class: "answer bad", role: "status"});
   const create = async (/** @type {Event} */ event) => {
     event.preventDefault();
     const optional = [expires, rate, byteRate].map((field) => [field.name, field.value.trim() || null]);
     const wanted = {allow: rightsIn(allow.value), ...Object.fromEntries(optional)};
+    say(failed, "");
     try {
       const {token} = await weir.send("PUT", pathOf(name.value.trim()), wanted);
       const copy = copyButton("Copy", () => token);
-      put(said, "The token is shown only this once:", html("p", {class: "mono open"}, token), copy);
+      put(said, `The token ${name.value.trim()} is shown only this once:`, html("p", {class: "mono open"}, token), copy);
       form.reset();
     } catch (error) {
-      put(said, html("p", {class: "bad"}, failure("Creating the token", error)));
+      // The token before stays, as it cannot be shown again.
+      say(failed, failure("Creating the token", error));
     }
     created();
   };
@@ -132,5 +138,5 @@ function creation(weir, created) {
   const note =
     "Rights are pub:PATTERN, pub-self:PATTERN, sub:PATTERN, topic:PATTERN, group:NAME, txn:ID, metrics, revoke " +
     "and admin.";
-  return card("New token", note, form, said);
+  return card("New token", note, form, failed, said);
 }

@@ -1,4 +1,5 @@
 // The topics level by level, the events of one of them or of a branch, and a form that publishes.
+import {address, decoded} from "../address.js";
 import {LevelCard} from "../cards/level.js";
 import {card, html, say} from "../draw.js";
 import {publishForm} from "../publish.js";
@@ -6,6 +7,7 @@ import {Tail} from "../tail.js";
 import {clock, count, isPattern, things} from "../text.js";
 
 export const title = "Topics";
+export const followsAddress = true;
 
 /** @typedef {import("../weir.js").Weir} Weir */
 /**
@@ -30,8 +32,14 @@ export function start(root, weir) {
   const countDuplicates = async () => say(duplicates, await describeDuplicates(weir));
   const level = new LevelCard(weir, duplicates);
   const tail = new Tail(weir);
+  const events = html("section", {"aria-label": "Events"}, name, facts, tail.element);
   const writable = weir.rights?.patterns("pub") ?? [];
-  const form = publishForm(weir, {onstored: countDuplicates});
+  const form = publishForm(weir, {
+    onstored: () => {
+      tail.reveal();
+      countDuplicates();
+    },
+  });
 
   let chosen = "";
   async function showFacts() {
@@ -40,25 +48,25 @@ export function start(root, weir) {
     if (pattern === chosen) say(facts, text);
   }
   function open() {
-    const [address, query] = location.hash.split("?");
-    const pattern = patternOf(address);
-    const from = new URLSearchParams(query).get("from") ?? undefined;
-    if (pattern === chosen && from === undefined) return;
+    const pattern = decoded(address().name) || "**";
+    tail.open(pattern);
+    level.choose(pattern);
+    if (pattern === chosen) return;
+    // On a phone, the events are below the topics.
+    if (!isPattern(pattern) && events.offsetTop > level.element.offsetTop) events.scrollIntoView();
     chosen = pattern;
     say(name, pattern === "**" ? "All events" : pattern);
     if (!isPattern(pattern) && weir.rights?.within("pub", pattern).length) form.fields.topic.value = pattern;
-    tail.open(pattern, from);
-    level.choose(pattern);
     showFacts();
   }
-  const onhash = () => location.hash.startsWith("#topics") && open();
+  const onhash = () => ["topics", ""].includes(address().view) && open();
   addEventListener("hashchange", onhash);
   const timers = [
     setInterval(() => !document.hidden && showFacts(), kEveryMs),
     setInterval(() => !document.hidden && countDuplicates(), kDuplicatesEveryMs),
   ];
 
-  root.append(level.element, html("section", {"aria-label": "Events"}, name, facts, tail.element));
+  root.append(level.element, events);
   if (writable.length > 0) {
     const note = "An id makes a repeat safe: send the same event again, and see that it is known.";
     root.appendChild(card("Publish", note, form.element)).classList.add("wide");
@@ -73,19 +81,13 @@ export function start(root, weir) {
   };
 }
 
-/**
- * `#topics/orders/new` or `#topics/orders/**`
- * @param {string} hash
- */
-const patternOf = (hash) => (hash.startsWith("#topics/") && decodeURIComponent(hash.slice("#topics/".length))) || "**";
-
 /** @param {Topic} topic */
 function describe(topic) {
   const {retention, dedup, compact, partitions, expire} = topic.in_force;
   const limits = [retention.age, retention.bytes, retention.count].filter((limit) => limit !== "off");
   const ids =
     dedup === "retained"
-      ? "Ids are remembered as long as their events"
+      ? "Ids are remembered as long as their events, and at least five minutes"
       : dedup === "off"
         ? "Ids are ignored"
         : dedup === "forever"
