@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test quick build install package machines check fmt version bench micro sim mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
+.PHONY: help run test quick build install package machines check fmt version bench micro sim turns mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
@@ -103,6 +103,11 @@ sim: ## run the cluster simulator: make sim SEEDS=1000 FIRST_SEED=1
 	cmake --build --preset release --target weir_sim
 	$(release)/weir_sim --seed $(FIRST_SEED) --seeds $(SEEDS) --jobs $(TEST_JOBS)
 
+turns: ## the simulator with a core that counts its work, to bound every turn: make turns SEEDS=100
+	$(configure) >/dev/null
+	cmake --build --preset release --target weir_turns
+	$(release)/weir_turns --seed $(FIRST_SEED) --seeds $(SEEDS) --jobs $(TEST_JOBS)
+
 mutants: ## classic mistakes, each built in: seeds until the simulator sees it
 	$(configure) >/dev/null
 	cmake --build --preset release --target weir_mutants
@@ -169,8 +174,13 @@ newest: tools ## build weir unoptimised with the newest g++, Boost and libraries
 	export WEIR_BINARY=$(CURDIR)/build/newest/weir WEIR_TIME_FACTOR=3 PYTHONDONTWRITEBYTECODE=1; \
 	  python3 tests/cluster/encryption/dev_tls_test.py; python3 tests/cluster/publishing/bad_http_test.py
 
-runtimes: tools-test build ## the JavaScript client in Bun, Deno and workerd; needs npm
+# Remove build/newest-runtimes to get later releases.
+runtimes: tools-test build ## the clients in Bun, Deno, workerd and the newest Node and Python; needs npm and micromamba
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 tests/clients_js/runtimes.py
+	.ci/conda newest-runtimes 'nodejs>=26' 'python>=3.14' 'aiohttp>=3.13' pip pyjwt setuptools wheel
+	export PATH="$$PWD/build/newest-runtimes/bin:$$PATH" WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1; \
+	  for test in tests/clients_js/*_test.js tests/clients_python/*_test.py tests/cluster/clients/client_behaviour_test.py; \
+	  do echo "$$test"; python3 tests/run.py "$$test" || [ $$? = 77 ] || exit 1; done
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60
 	cmake --preset fuzz
@@ -185,7 +195,7 @@ bench: tools build ## measure three brokers, 90 s. BENCH=NAME: another benchmark
 	cmake --build --preset release --target slow_machine weir_peers live_bench
 	@bench/run $(or $(BENCH),standard) --weir $(release)/weir
 
-figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; 40 minutes, as root
+figures: tools-test build ## measure what README.md and bench/README.md publish, and write it there; 55 minutes, as root
 	cmake --build --preset release --target weir_peers live_bench
 	@bench/figures --weir $(release)/weir
 

@@ -24,17 +24,36 @@ void expect_round_trip(std::string_view bytes) {
 }
 
 /// A fuzzer does not guess checksums. So the input is the uncompressed blocks of a pack, each behind its size: events,
-/// directory, ids. Handles, indexes, digests and trailer are made to fit.
+/// directory, ids. More blocks make it one of version 2: ids of events, loose ids, their directory, and what follows
+/// the events as copied frames. Handles, indexes, digests and trailer are made to fit.
 class ForgedPack {
  public:
   explicit ForgedPack(std::string_view input) {
     const std::string_view events = take_block(input);
-    const packs::BlockHandle handle = append(events);
-    trailer_.sections.push_back({.end = file_.size(), .row_count = count_of(events), .digest = xxh3(events)});
     auto slices = packs::read_rows<packs::Slice>(take_block(input)).value_or(std::vector<packs::Slice>{});
-    for (packs::Slice& slice : slices) { slice.block = handle; }
+    const std::string_view sorted_ids = take_block(input);
+    const bool has_spans = !input.empty();
+    const std::array id_blocks{take_block(input), take_block(input)};
+    auto id_slices = packs::read_rows<packs::IdSlice>(take_block(input)).value_or(std::vector<packs::IdSlice>{});
+    const std::uint64_t framed_bytes = values::take_varint(input).value_or(0);
+
+    packs::BlockHandle handle = append(events);
+    file_ += input;
+    handle = {.stored_size = file_.size(), .raw_size = handle.raw_size + framed_bytes, .checksum = xxh3(file_)};
+    const std::uint64_t digest = input.empty() ? xxh3(events) : xxh3(input, xxh3(events));
+    trailer_.sections.push_back({.end = file_.size(), .row_count = count_of(events), .digest = digest});
+    for (packs::Slice& slice : slices) {
+      slice.block = handle;
+      if (has_spans) { slice.id_block = handle_in_section(id_blocks[0]); }
+    }
     add_sorted<packs::Slice>(packs::SectionKind::directory, block_of(slices));
-    add_sorted<packs::Id>(packs::SectionKind::ids, take_block(input));
+    add_sorted<packs::Id>(packs::SectionKind::ids, sorted_ids);
+    if (!has_spans) { return; }
+    trailer_.version = packs::PackVersion::spans;
+    add_ids(packs::SectionKind::event_ids, id_blocks[0]);
+    add_ids(packs::SectionKind::loose_ids, id_blocks[1]);
+    for (packs::IdSlice& slice : id_slices) { slice.block = handle_in_section(id_blocks[slice.is_loose ? 1 : 0]); }
+    add_sorted<packs::IdSlice>(packs::SectionKind::id_directory, block_of(id_slices));
   }
   [[nodiscard]] std::string file() const { return packs::with_trailer(file_, encode_trailer(trailer_)); }
 
@@ -54,6 +73,20 @@ class ForgedPack {
             .raw_size = raw.size(),
             .checksum = xxh3(stored)};
   }
+  /// The handle that the block will have as the first of its section.
+  packs::BlockHandle handle_in_section(std::string_view raw) {
+    packs::BlockHandle handle = append(raw);
+    file_.resize(std::exchange(handle.place, 0));
+    return handle;
+  }
+  void add_ids(packs::SectionKind kind, std::string_view block) {
+    const packs::BlockHandle handle = append(block);
+    trailer_.sections.push_back({.kind = kind,
+                                 .begin = handle.place,
+                                 .end = handle.end(),
+                                 .row_count = count_of(block),
+                                 .digest = xxh3(block)});
+  }
   template <class Row>
   void add_sorted(packs::SectionKind kind, std::string_view block) {
     packs::Section section{.kind = kind, .begin = file_.size(), .row_count = count_of(block), .digest = xxh3(block)};
@@ -69,11 +102,28 @@ class ForgedPack {
   packs::Trailer trailer_;
 };
 
+void read_ids_of_events(const packs::PackReader& pack, bool is_whole) {
+  const auto directory = pack.id_directory();
+  const auto slices = directory ? directory->find("a") : std::unexpected(directory.error());
+  promise(!is_whole || slices.has_value(), "a pack that was checked has its directory of ids");
+  if (!slices) { return; }
+  for (const packs::IdSlice& slice : std::span(slices->rows).first(std::min<std::size_t>(slices->rows.size(), 4))) {
+    const auto block = pack.id_block(slice);
+    const auto ids = block ? ids_in(block->rows, slice) : std::unexpected(block.error());
+    promise(!is_whole || ids.has_value(), "and its ids");
+    promise(!ids || (ids->size() == slice.count && ids->back().topic == "a"), "a slice has the ids that it says");
+  }
+}
+
 /// Reads as a broker would. If the check has passed, nothing may fail.
 void read_pack(std::string_view file) {
   const auto pack = packs::open_pack(file);
   if (!pack) { return; }
   const bool is_whole = check_pack(*pack).has_value();
+  const bool is_scrubbed =
+      packs::check_checksums(packs::reading(file), file.size(), pack->trailer().name.number).has_value();
+  promise(!is_whole || is_scrubbed, "a pack that was checked passes the scrub");
+  if (pack->trailer().version == packs::PackVersion::spans) { read_ids_of_events(*pack, is_whole); }
   const auto directory = pack->directory();
   const auto ids = pack->ids();
   promise(!is_whole || (directory && ids && ids->find("a").has_value()), "a pack that was checked has its indexes");
@@ -107,13 +157,50 @@ std::vector<std::string> sample_blocks() {
   return {block_of(packs::sample_events()), block_of(slices.rows), block_of(packs::sample_ids())};
 }
 
+std::string behind_their_sizes(const std::vector<std::string>& blocks) {
+  std::string joined;
+  for (const std::string& block : blocks) {
+    values::append_varint(joined, block.size());
+    joined += block;
+  }
+  return joined;
+}
+
+/// What ForgedPack takes for the sample of version 2.
+std::string sample_span_blocks() {
+  const std::string file = packs::sample_span_pack();
+  const packs::PackReader pack = packs::open_pack(file).value();
+  const auto slices = pack.directory()->block(0).value();
+  const auto id_slices = pack.id_directory()->block(0).value();
+  const packs::BlockHandle& handle = slices.rows.front().block;
+  const std::string stored = pack.stored_event_block(handle).value();
+  const packs::BlockParts parts = parts_of(handle, stored);
+  const auto raw_ids = [&](std::size_t slice) {
+    return std::string(pack.id_block(id_slices.rows.at(slice)).value().blocks.front().view());
+  };
+  std::string blocks =
+      behind_their_sizes({std::string(decompress_block(handle, stored).value().view().substr(0, parts.own_raw_size)),
+                          block_of(slices.rows), block_of(std::vector{packs::sample_ids().front()}), raw_ids(0),
+                          raw_ids(1), block_of(id_slices.rows)});
+  values::append_varint(blocks, handle.raw_size - parts.own_raw_size);
+  return blocks.append(parts.copied_frames);
+}
+
 }  // namespace
 
 void run_pack_block(std::string_view bytes) {
   expect_round_trip<packs::Event>(bytes);
   expect_round_trip<packs::Id>(bytes);
   expect_round_trip<packs::Slice>(bytes);
+  expect_round_trip<packs::IdSlice>(bytes);
   expect_round_trip<packs::IndexRow>(bytes);
+  // Its second half stands for the block of ids.
+  packs::EventRows events(raft::Bytes(nullptr, bytes), bytes.size() / 2);
+  const auto all = events.read_all();
+  if (!all || all->empty()) { return; }
+  const packs::Event last = all->back();
+  const auto alone = events.read(all->size() - 1, 1);
+  promise(alone && alone->front() == last, "an event is the same if those before it are skipped");
 }
 
 std::vector<std::string> pack_block_seeds() {
@@ -126,13 +213,13 @@ void run_pack(std::string_view bytes) {
 }
 
 std::vector<std::string> pack_seeds() {
-  std::string blocks;
-  for (const std::string& block : sample_blocks()) {
-    values::append_varint(blocks, block.size());
-    blocks += block;
+  std::vector<std::string> seeds{behind_their_sizes(sample_blocks()), sample_span_blocks()};
+  for (const std::string& blocks : seeds) {
+    promise(packs::open_and_check(ForgedPack(blocks).file()).has_value(), "the seed is a whole pack");
   }
-  promise(packs::open_and_check(ForgedPack(blocks).file()).has_value(), "the seed is a whole pack");
-  return {blocks, pack_of(packs::sample_events(), packs::sample_ids())};
+  seeds.push_back(pack_of(packs::sample_events(), packs::sample_ids()));
+  seeds.push_back(packs::sample_span_pack());
+  return seeds;
 }
 
 }  // namespace weir::fuzz

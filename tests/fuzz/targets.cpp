@@ -9,6 +9,7 @@ namespace {
 constexpr std::array kTargets{
     Target{"peer_frame", run_peer_frame, peer_frame_seeds},
     Target{"publish_entry", run_publish_entry, publish_entry_seeds},
+    Target{"framed_entry", run_framed_entry, framed_entry_seeds},
     Target{"small_entries", run_small_entries, small_entries_seeds},
     Target{"removal_entries", run_removal_entries, removal_entries_seeds},
     Target{"http_request", run_http_request, http_request_seeds},

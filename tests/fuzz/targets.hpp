@@ -34,6 +34,9 @@ std::vector<std::string> peer_frame_seeds();
 // PUBLISH entries: what verifies can be read to the last byte and merged.
 void run_publish_entry(std::string_view bytes);
 std::vector<std::string> publish_entry_seeds();
+// The same with frames: each gives exactly its bodies, or none.
+void run_framed_entry(std::string_view bytes);
+std::vector<std::string> framed_entry_seeds();
 // DEDUP and CONFIG entries.
 void run_small_entries(std::string_view bytes);
 std::vector<std::string> small_entries_seeds();

@@ -10,7 +10,7 @@
 #include "wire/level_entry.hpp"
 #include "wire/pack_entry.hpp"
 #include "wire/peer_message.hpp"
-#include "wire/publish_entry.hpp"
+#include "wire/publish_columns.hpp"
 #include "wire/retain_entry.hpp"
 #include "wire/token_entry.hpp"
 #include "wire/topic_entry.hpp"
@@ -63,6 +63,39 @@ std::vector<std::string> publish_entry_seeds() {
                                  std::string(test::honest_entry().build().view())};
   std::mt19937_64 random(1);
   for (int i = 0; i < 20; ++i) { seeds.emplace_back(test::built(test::random_request(random)).view()); }
+  return seeds;
+}
+
+void run_framed_entry(std::string_view bytes) {
+  const auto view = wire::PublishView::verify_framed(test::tight(bytes));
+  if (!view) { return; }
+  promise(view->columns().body.plain_bytes() <= wire::kMergedBytesMax, "its bodies have a bound");
+  promise(!view->has_frames() || !wire::PublishView::verify(test::tight(bytes)), "no client can send frames");
+  for (std::uint32_t number = 0; number < view->columns().frame_count(); ++number) {
+    if (!view->decompress(number)) { return; }
+  }
+  for (std::uint32_t ordinal = 0; ordinal < view->event_count(); ++ordinal) {
+    promise(view->body(ordinal).size() == view->body_size(ordinal), "each body has its size");
+    static_cast<void>(wire::normal_content_digest(*view, ordinal));
+  }
+  if (view->merged_bytes_max() + view->plain_bytes() > wire::kEntryBytesMax / 2) { return; }
+  const std::vector<wire::PublishView> twice{*view, *view};
+  const auto merged = wire::PublishView::verify_framed(wire::merge(twice, 1));
+  promise(merged.has_value(), "what was merged verifies");
+  const std::uint32_t count = view->event_count();
+  const raft::Bytes plain = wire::excerpt(*view, 0, count, 1);
+  promise(wire::PublishView::verify(plain).has_value(), "a client can read an excerpt");
+  promise(wire::excerpt(*merged, count, count, 1) == plain, "merging keeps every byte");
+}
+
+std::vector<std::string> framed_entry_seeds() {
+  std::vector<std::string> seeds;
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 10; ++i) {
+    test::Request request = test::random_request(random);
+    request.events.back().body.append(200, 'x');
+    seeds.emplace_back(test::in_frames(test::viewed(test::built(request)), 12).bytes().view());
+  }
   return seeds;
 }
 

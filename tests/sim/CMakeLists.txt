@@ -43,7 +43,8 @@ if(NOT WEIR_SANITIZE)
     configure_file(${CMAKE_SOURCE_DIR}/${part}/groups.txt ${woven}/${part}/groups.txt COPYONLY)
     weir_compile_in_groups(weir_mutable_core ${woven}/${part})
   endforeach()
-  weir_use_headers(standard weir_mutable_core)
+  # It counts its work (work_counter.hpp).
+  target_compile_options(weir_mutable_core PRIVATE -fsanitize-coverage=trace-pc)
   # Before the root: whoever includes a header of the core gets the woven one.
   target_include_directories(weir_mutable_core BEFORE PUBLIC ${woven})
   target_link_libraries(weir_mutable_core PUBLIC weir_wire weir_storage weir_values ${WEIR_UTF8PROC})
@@ -55,7 +56,11 @@ if(NOT WEIR_SANITIZE)
   add_executable(weir_mutants EXCLUDE_FROM_ALL ${mutant_sources})
   weir_compile_in_groups(weir_mutants)
   target_link_libraries(weir_mutants PRIVATE weir_mutable_core weir_sim_cluster)
-  add_dependencies(weir_extras weir_mutants)
+  # weir_sim with that core, and without a mistake: `make turns`.
+  add_executable(weir_turns EXCLUDE_FROM_ALL main.cpp mutants/mutants.cpp mutants/block_hook.cpp)
+  weir_compile_in_groups(weir_turns)
+  target_link_libraries(weir_turns PRIVATE weir_mutable_core weir_sim_cluster)
+  add_dependencies(weir_extras weir_mutants weir_turns)
   add_test(NAME Mutants.AreSeen CONFIGURATIONS extras
            COMMAND weir_mutants --seeds 100 --jobs 1 --hints ${CMAKE_CURRENT_SOURCE_DIR}/mutants/hints.txt
                                         vote_before_disk half_elects half_commits

@@ -47,6 +47,8 @@ constexpr std::array kFeatureRows{
     FeatureRow{Feature::holders, "holders", 25},
     FeatureRow{Feature::topic_changes, "topic_changes", 75},
     FeatureRow{Feature::delays, "delays", 65},
+    FeatureRow{Feature::frames, "frames", 60},
+    FeatureRow{Feature::quiet_minutes, "quiet_minutes", 50},
     FeatureRow{Feature::tokens, "tokens", 50},
     FeatureRow{Feature::removals, "removals", 65},
     FeatureRow{Feature::chosen_partitions, "chosen_partitions", 50, FeatureKind::other, Feature::kafka},

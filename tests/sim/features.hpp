@@ -44,7 +44,9 @@ enum class Feature : std::uint8_t {
   tokens,
   removals,  ///< of single events, by offset and by key
   chosen_partitions,
-  quiet_days,  ///< Kafka's producers are forgotten
+  frames,         ///< most requests are compressed before the log
+  quiet_days,     ///< Kafka's producers are forgotten
+  quiet_minutes,  ///< the default window of ids ends
   transactions,
   holders,  ///< before the run, the clients of a cluster of its own hold keys through faults
   quotas,   ///< compacted topics have one, which is often full

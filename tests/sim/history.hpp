@@ -79,6 +79,7 @@ struct Coverage {
   std::uint64_t leases_of_lanes = 0;
   std::uint64_t repeated_claims = 0;  ///< that got the same lease again
   std::uint64_t group_seeks = 0;
+  std::uint64_t group_declarations = 0;
   std::uint64_t results = 0;
   std::uint64_t leases_lost = 0;
   std::uint64_t commits = 0;
@@ -120,6 +121,9 @@ struct Coverage {
   std::uint64_t expired_keys = 0;
   std::uint64_t overtaken_tombstones = 0;
   std::uint64_t replaced_events = 0;
+  std::uint64_t replaced_duplicates = 0;
+  std::uint64_t delayed_batch_retries = 0;  ///< that their keys have recognised
+  std::uint64_t failed_conditions = 0;      ///< of changes of topics
   std::uint64_t backward_pages = 0;
   std::uint64_t damaged_packs = 0;
   std::uint64_t repaired_packs = 0;
@@ -140,8 +144,12 @@ struct Coverage {
   std::uint64_t withdrawn_duplicates = 0;
   std::uint64_t overtaken_withdrawals = 0;
   std::uint64_t withdrawn_keys = 0;
+  std::uint64_t withdrawn_letters = 0;
+  std::uint64_t withdrawn_delayed = 0;
+  std::uint64_t inherited_timers = 0;
   std::uint64_t latest_of_key = 0;
   std::uint64_t restored_values = 0;
+  std::uint64_t retractions_followed = 0;
   std::uint64_t stored_packs = 0;
   std::uint64_t evictions = 0;
   std::uint64_t fetches = 0;

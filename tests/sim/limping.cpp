@@ -17,6 +17,11 @@ constexpr std::uint64_t kFrozenUsMax = 6 * kSecond;
 constexpr std::size_t kBacklogEvents = 24;
 constexpr std::size_t kBacklogEventBytes = 100'000;
 
+/// Without a barrier, and without marking them as stale.
+bool serves_reads(SimNode& node) {
+  return node.running() && node.node().currency() == broker::Currency::current && node.node().status().caught_up;
+}
+
 /// A member that was away needs a snapshot.
 void keep_no_entries(broker::NodeConfig& config) {
   config.log_entries_kept = 0;
@@ -138,6 +143,7 @@ void Limping::fail_one_way() {
     script_.run_for(200 * kMillisecond);
   }
   if (is_ready(victim)) { fail("ready means current: " + victim.name() + " stays ready"); }
+  if (serves_reads(victim)) { fail("reads are current: " + victim.name() + " still serves them"); }
 }
 
 void Limping::rest() {
@@ -206,6 +212,7 @@ void Limping::watch_readiness() {
       const bool is_frozen =
           applied == moments_.front().applied[node->place()] && applied.value < moments_.front().committed;
       if (is_frozen && is_ready(*node)) { fail("ready means current: " + node->name() + " is ready, and frozen"); }
+      if (is_frozen && serves_reads(*node)) { fail("reads are current: " + node->name() + " serves them, frozen"); }
     }
   }
   moments_.push_back(std::move(now));

@@ -51,6 +51,10 @@ std::string name_of(const testing::TestParamInfo<Mistake>& info) {
       return "ARefusedVoteReadAsGranted";
     case Mistake::reply_inflated:
       return "AnAppendReplyThatClaimsTooMuch";
+    case Mistake::frame_unchecked:
+      return "AFrameWithOtherBodies";
+    case Mistake::digest_miscomputed:
+      return "ACarriedDigestThatIsWrong";
   }
   return "Unknown";
 }
@@ -58,7 +62,8 @@ std::string name_of(const testing::TestParamInfo<Mistake>& info) {
 INSTANTIATE_TEST_SUITE_P(All, Mistakes,
                          testing::Values(Mistake::flush_lies, Mistake::vote_not_kept, Mistake::tail_lost,
                                          Mistake::wiped_unnoticed, Mistake::forward_repeated, Mistake::refusal_flipped,
-                                         Mistake::reply_inflated),
+                                         Mistake::reply_inflated, Mistake::frame_unchecked,
+                                         Mistake::digest_miscomputed),
                          name_of);
 
 }  // namespace

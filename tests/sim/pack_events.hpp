@@ -19,8 +19,8 @@ inline void for_each_event(const storage::packs::PackReader& pack,
     const auto slices = directory.block(number).value();
     for (const storage::packs::Slice& slice : slices.rows) {
       if (std::exchange(taken, slice.block) == slice.block) { continue; }
-      const auto events = pack.event_block(slice.block).value();
-      std::ranges::for_each(events.rows, take);
+      storage::packs::EventRows events = pack.event_block(slice).value();
+      std::ranges::for_each(events.read_all().value(), take);
     }
   }
 }

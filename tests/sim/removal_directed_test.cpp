@@ -113,7 +113,7 @@ TEST_F(Withdrawal, OfALatestValueIsRefusedIfCompactionBeginsAfterTheSearch) {
   write(wire::TopicChange{.topic = kLateKeysTopic, .settings = kCompacted});
 
   EXPECT_EQ(std::get<wire::Refused>(write(latest.value().change)).kind, wire::RefusalKind::moved_on);
-  EXPECT_EQ(plan(kLateKeysTopic, 1).error().kind, wire::RefusalKind::conflict);
+  EXPECT_THAT(plan(kLateKeysTopic, 1).value().current, ElementsAre(broker::CurrentKey{kLateKeysTopic, "k"}));
   EXPECT_EQ(removed_by(plan(kLateKeysTopic, 0)), 1U);
   EXPECT_THAT(script.read(script.leader()), ElementsAre("new"));
 }

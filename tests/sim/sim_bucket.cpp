@@ -6,10 +6,9 @@
 
 #include "broker/core/history/objects/pack_objects.hpp"
 #include "raft/check.hpp"
-#include "storage/packs/pack_writer.hpp"
 #include "tests/sim/checkers/checkers.hpp"
-#include "tests/sim/pack_events.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/storage/memory_pack.hpp"
 
 namespace weir::sim {
 namespace {
@@ -231,20 +230,7 @@ std::string compress_anew(std::string_view file) {
   constexpr int kOtherLevel = -3;
   const auto reader = storage::packs::PackReader::open(storage::packs::reading(file), file.size());
   if (!reader || reader->eviction() || !storage::packs::check_pack(*reader)) { return std::string(file); }
-  std::string bytes;
-  const auto append = [&bytes](std::string_view more) {
-    bytes += more;
-    return storage::packs::PackWriter::Done{};
-  };
-  storage::packs::PackWriter writer(reader->trailer().name, append, kOtherLevel);
-  for_each_event(*reader, [&writer](const storage::packs::Event& event) { WEIR_CHECK(writer.add(event).has_value()); });
-  const auto ids = reader->ids().value();
-  for (std::size_t number = 0; number < ids.block_count(); ++number) {
-    const auto block = ids.block(number).value();
-    for (const storage::packs::Id& id : block.rows) { WEIR_CHECK(writer.add(id).has_value()); }
-  }
-  WEIR_CHECK(writer.finish().has_value());
-  return bytes;
+  return storage::packs::rewritten(file, kOtherLevel);
 }
 
 }  // namespace weir::sim

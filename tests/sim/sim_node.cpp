@@ -9,6 +9,7 @@
 #include "raft/describe.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_bucket.hpp"
+#include "tests/sim/work_counter.hpp"
 
 namespace weir::sim {
 
@@ -305,7 +306,7 @@ void SimNode::later(std::uint64_t delay_us, Timeline::Task task) {
 
 void SimNode::run(Timeline::Task task) {
   const broker::ShelfPtr before = running() ? node().state().shelf() : nullptr;
-  task();
+  world_.checkers->budgets.ran(*this, count_blocks(task));
   world_.checkers->after(*this);
   count_task();
   if (before == nullptr || !running() || node().state().shelf() == before) { return; }
@@ -333,7 +334,7 @@ void SimNode::count_task() {
 
 void SimNode::tick() {
   node_->tick();
-  world_.checkers->ticked(*this);
+  count_blocks([this] { world_.checkers->ticked(*this); });  // the checkers' work is not the node's
   later(clock_.duration_us(10'000), [this] { tick(); });
 }
 

@@ -15,6 +15,7 @@
 #include "tests/sim/holders.hpp"
 #include "tests/sim/limping.hpp"
 #include "tests/sim/moves.hpp"
+#include "tests/sim/quiet_times.hpp"
 #include "tests/sim/read_errors.hpp"
 #include "tests/sim/setup.hpp"
 #include "tests/sim/sim_bucket.hpp"
@@ -103,7 +104,10 @@ Simulation::Simulation(const Settings& settings)
   if (has(Feature::removals)) {
     remover_.emplace(world_, dice_.split());
     state_reader_.emplace(world_, dice_.split());
+    removal_follower_.emplace(world_, dice_.split());
   }
+  if (has(Feature::delays)) { retrier_.emplace(world_, dice_.split()); }
+  if (has(Feature::quiet_minutes)) { add_quiet_times(world_, dice_.split(), kQuietMinutesMs); }
 }
 
 std::string Simulation::setup() const {
@@ -140,7 +144,7 @@ void Simulation::draw_key_clients() {
 
 void Simulation::draw_kafka_clients() {
   kafka_.emplace(world_, dice_.split());
-  if (has(Feature::quiet_days)) { kafka_->add_quiet_days(dice_.split()); }
+  if (has(Feature::quiet_days)) { add_quiet_times(world_, dice_.split(), kQuietDayMs); }
   const broker::Selector partitions{
       .patterns = {broker::Pattern::partition("b", 1), broker::Pattern::partition("a/2", 0)}};
   subscribers_.push_back(std::make_unique<Subscriber>(world_, "of partitions", partitions, dice_.split()));
@@ -185,11 +189,13 @@ Result Simulation::run() {
   if (ending_seeker_) { ending_seeker_->start(); }
   if (remover_) { remover_->start(); }
   if (state_reader_) { state_reader_->start(); }
+  if (removal_follower_) { removal_follower_->start(); }
   look_ups_.start();
   operator_.start();
   seeker_.start();
   if (has(Feature::topic_changes)) { topic_admin_.start(); }
   if (has(Feature::delays)) { scheduler_.start(); }
+  if (retrier_) { retrier_->start(); }
   if (has(Feature::tokens)) { change_tokens(); }
   if (world_.bucket != nullptr) {
     world_.bucket->start_faults();
@@ -233,6 +239,11 @@ void Simulation::change_tokens() {
       change.action = wire::TokenAction::create;
       change.digest.fill(static_cast<std::uint8_t>(number + 1));
       change.grants = {{.verb = number == 0 ? wire::Verb::admin : wire::Verb::metrics, .pattern = {}}};
+      if (dice_.chance(1, 3)) {
+        change.action = wire::TokenAction::replace;
+        change.grants = {{.verb = wire::Verb::subscribe, .pattern = "t" + std::to_string(dice_.below(3))}};
+        change.rate.events_per_s = dice_.below(2);
+      }
     }
     if (node->running()) {
       node->later(0, [&node, change] { node->node().write(change, 1'000, [](const wire::Outcome&) {}); });
@@ -376,7 +387,9 @@ void Simulation::finish_events() {
 std::string Simulation::event_left() const {
   if (auto left = transactions_ ? transactions_->work_left() : std::string(); !left.empty()) { return left; }
   const Model& model = world_.checkers->model;
-  if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms(), model.ids().leaps())) {
+  std::uint64_t clocks_ms = UINT64_MAX;
+  for (const auto& node : world_.nodes) { clocks_ms = std::min(clocks_ms, node->clock().wall_ms()); }
+  if (const ModelDelayed* const overdue = model.schedule().overdue(model.time_ms(), clocks_ms, model.ids().leaps())) {
     return "the delayed event '" + overdue->body + "' is not delivered";
   }
   if (const auto position = world_.checkers->groups.unfinished(model.log())) {

@@ -21,8 +21,10 @@
 #include "tests/sim/workload/operator.hpp"
 #include "tests/sim/workload/other_cluster.hpp"
 #include "tests/sim/workload/publisher.hpp"
+#include "tests/sim/workload/removal_follower.hpp"
 #include "tests/sim/workload/remover.hpp"
 #include "tests/sim/workload/request_maker.hpp"
+#include "tests/sim/workload/retrier.hpp"
 #include "tests/sim/workload/scheduler.hpp"
 #include "tests/sim/workload/seeker.hpp"
 #include "tests/sim/workload/state_reader.hpp"
@@ -129,7 +131,9 @@ class Simulation {
   std::optional<OtherCluster> other_cluster_;
   std::optional<OddMember> odd_member_;
   std::optional<Remover> remover_;
+  std::optional<Retrier> retrier_;
   std::optional<StateReader> state_reader_;
+  std::optional<RemovalFollower> removal_follower_;
   std::size_t open_reads_ = 0;
   raft::Index purged_to_;  ///< what was removed up to this entry is erased
 };

@@ -25,6 +25,7 @@ constexpr std::array<std::int64_t, 6> kBootErrorsMs{10 * kWrongHourMs / 60, 2 * 
                                                     12 * kWrongMonthMs,     -kWrongMonthMs,   0};
 constexpr const char* kIdleGroup = "idle";
 constexpr const char* kDelayedTopic = "later";
+constexpr const char* kTimedTopic = "timed";
 
 void keep_briefly(broker::NodeConfig& config) {
   config.retention.age_ms = kWrongClocksKeptMs;
@@ -39,8 +40,9 @@ WrongClocks::WrongClocks(const Settings& settings)
 
 std::string WrongClocks::run() {
   const Verdict& verdict = script_.world.checkers->verdict;
-  for (const auto chapter : {&WrongClocks::store, &WrongClocks::boot_wrong, &WrongClocks::stay_off_for_a_month,
-                             &WrongClocks::age_as_usual, &WrongClocks::correct_and_restart}) {
+  for (const auto chapter :
+       {&WrongClocks::store, &WrongClocks::boot_wrong, &WrongClocks::live_with_lead, &WrongClocks::stay_off_for_a_month,
+        &WrongClocks::age_as_usual, &WrongClocks::correct_and_restart}) {
     if (verdict.holds()) { (this->*chapter)(); }
   }
   return verdict.holds() ? "" : verdict.violation() + "; with wrong clocks at the boots of" + boots_;
@@ -127,6 +129,26 @@ void WrongClocks::boot_wrong() {
   if (is_delivered() && !is_believed) { fail("clocks that were corrected within the grace have ended a delay"); }
 }
 
+/// Log time passes a time of day that is a month away, at almost the pace of the leader's steady clock.
+void WrongClocks::live_with_lead() {
+  if (model().time_ms() < kWallStartMs + (kWrongMonthMs / 2)) { return; }
+  const auto schedule = [this](const char* body) {
+    const std::string due = broker::due_at(model().time_ms() + 1);
+    wire::PublishBuilder builder;
+    builder.add(broker::in_envelope({.topic = kTimedTopic, .body = body}, due));
+    return write(broker::to_write_request(builder.finish().value()).value());
+  };
+  SimNode& leader = script_.leader();
+  if (!schedule("first")) { return fail("no event is scheduled during a lead"); }
+  const std::uint64_t from_ms = model().time_ms();
+  const std::uint64_t from_us = leader.clock().steady_us();
+  script_.run_for(2 * kSecond);
+  const std::uint64_t passed_ms = (leader.clock().steady_us() - from_us) / kMillisecond;
+  if (!schedule("second")) { return fail("no event is scheduled during a lead"); }
+  if (model().schedule().count_of(kTimedTopic) != 2) { return fail("a lead has brought a time of day forward"); }
+  if (4 * (model().time_ms() - from_ms) < 3 * passed_ms) { fail("a long lead slows log time down"); }
+}
+
 void WrongClocks::stay_off_for_a_month() {
   const std::uint64_t true_ms = kWallStartMs + (now_us() / kMillisecond);
   const auto lead_ms = static_cast<std::int64_t>(std::max(model().time_ms(), true_ms) - true_ms);
@@ -140,7 +162,7 @@ void WrongClocks::stay_off_for_a_month() {
   }
   const auto is_all_gone = [this] {
     return std::cmp_equal(events_gone(), std::ranges::count(model().events(), "t", &ModelEvent::topic)) &&
-           is_group_gone() && is_delivered();
+           is_group_gone() && is_delivered() && model().schedule().count_of(kTimedTopic) == 0;
   };
   if (!script_.run_until(is_all_gone, kGraceUsMax - kGraceUsMin + kDeletionUsMax)) {
     fail("what is a month old outlasts the grace");

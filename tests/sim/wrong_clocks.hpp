@@ -23,6 +23,7 @@ class WrongClocks {
   // --- the chapters
   void store();
   void boot_wrong();
+  void live_with_lead();
   void stay_off_for_a_month();
   void age_as_usual();
   void correct_and_restart();

@@ -1,5 +1,6 @@
 #include "tests/sim/checkers/budget_checker.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -12,6 +13,12 @@ namespace {
 /// A node reports its peaks since its start, so a few checks a second miss next to nothing.
 constexpr std::uint64_t kTicksPerBudgetCheck = 25;
 
+// The basic blocks that a turn may run. A million take about a millisecond.
+constexpr std::uint64_t kBlocksPerTurn = 1'000'000;
+constexpr std::uint64_t kBlocksPerLook = 500;
+/// Apply goes on with the next entry until it has seen 1 MiB of them.
+constexpr std::uint64_t kBlocksPerEntry = 100'000;
+
 }  // namespace
 
 /// As docs/design/limits.md states them.
@@ -21,8 +28,17 @@ void BudgetChecker::starts(const SimNode& node, const broker::NodeConfig& config
                             .prefetched_bytes = config.entry_cache_bytes / 8};
 }
 
-void BudgetChecker::after(const SimNode& node) {
-  ++budgets_[node.place()].turns;
+void BudgetChecker::ran(SimNode& node, std::uint64_t blocks) {
+  Budgets& budgets = budgets_[node.place()];
+  ++budgets.turns;
+  if (!node.running()) { return; }
+  const std::uint64_t applied = node.node().state().applied_index().value;
+  const std::uint64_t entries = applied - std::min(applied, std::exchange(budgets.applied_index, applied));
+  const std::uint64_t allowed = kBlocksPerTurn + (budgets.looks * kBlocksPerLook) + (entries * kBlocksPerEntry);
+  if (blocks > allowed) {
+    verdict_.fail(node.name() + " has run " + std::to_string(blocks) + " basic blocks in a turn that applied " +
+                  std::to_string(entries) + " entries, with a budget of " + std::to_string(allowed));
+  }
 }
 
 std::uint64_t BudgetChecker::turns(const SimNode& node) const {

@@ -1,5 +1,5 @@
-// Checks that a node keeps to the budgets that it was started with: the work of one step of apply or of a read, and the
-// bytes of earlier entries that apply holds. One thread.
+// Checks that a node keeps to the budgets that it was started with: the work of every turn, that of one step of apply
+// or of a read, and the bytes of earlier entries that apply holds. One thread.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,8 @@ class BudgetChecker {
 
   void starts(const SimNode& node, const broker::NodeConfig& config);
   void ticked(SimNode& node);
-  void after(const SimNode& node);
+  /// A turn has ended, in which the core has run so many basic blocks (work_counter.hpp).
+  void ran(SimNode& node, std::uint64_t blocks);
   /// How many turns of this node have ended.
   [[nodiscard]] std::uint64_t turns(const SimNode& node) const;
   /// A read of events has returned. It began when turns() was `asked_in`.
@@ -33,6 +34,7 @@ class BudgetChecker {
     std::uint64_t prefetched_bytes = 0;
     std::uint64_t ticks = 0;
     std::uint64_t turns = 0;
+    std::uint64_t applied_index = 0;  ///< after the last turn
   };
 
   Verdict& verdict_;

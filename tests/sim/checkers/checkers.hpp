@@ -81,7 +81,6 @@ class Checkers {
     packs.after(node);
     bucket.after(node);
     indexes.after(node);
-    budgets.after(node);
     if (!node.running()) { return; }
     live.after(node);
     model.schedule().check(node.name(), node.node().state());

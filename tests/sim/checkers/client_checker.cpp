@@ -52,6 +52,20 @@ void ClientChecker::linear_read(SimNode& node, std::uint64_t committed_before) {
   }
 }
 
+void ClientChecker::read_back(SimNode& node, const wire::Published& published) {
+  Position last;
+  for (const wire::EventResult& result : published.results) { last = std::max(last, result.position); }
+  const auto read = [this, &node, last](broker::Currency currency) {
+    if (currency != broker::Currency::current) { return; }
+    if (const Position shown = node.node().state().last_position(); shown < last) {
+      verdict_.fail("read your writes: " + node.name() + " shows position " + std::to_string(shown.value) +
+                    ", and has acknowledged " + std::to_string(last.value));
+    }
+  };
+  const broker::Currency currency = node.node().currency();
+  currency == broker::Currency::behind ? node.node().await_current(1'000, read) : read(currency);
+}
+
 void ClientChecker::after() {
   for (const Answer& answer : std::exchange(answers_, {})) { check(answer); }
   for (const LookUp& look_up : std::exchange(look_ups_, {})) { check(look_up); }

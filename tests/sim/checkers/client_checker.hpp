@@ -35,6 +35,8 @@ class ClientChecker {
   void looked_up(const Question& question, const std::optional<wire::Claimed>& found);
   /// Called when a node has confirmed a linear barrier. `committed_before`: events in the model at its request.
   void linear_read(SimNode& node, std::uint64_t committed_before);
+  /// Reads at the node that has just acknowledged these events, as the service does: it has them, or refuses the read.
+  void read_back(SimNode& node, const wire::Published& published);
 
   /// Checks the answers given in this event. What it committed is in the model by now.
   void after();

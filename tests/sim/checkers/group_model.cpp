@@ -179,7 +179,6 @@ void GroupModel::hand_out(std::uint64_t number, const wire::GroupPart& part, Log
       return fail(event.position, wrong);
     }
     place->second.lease = number;
-    place->second.is_retried = false;
     lease.events.push_back(event.position);
   }
 }
@@ -190,9 +189,7 @@ std::string GroupModel::deliver(Place& place, const Lease& lease, std::uint64_t 
   if (is_dead != lease.is_for_dead) { return is_dead ? "which is dead" : "which is not dead"; }
   if (is_dead) { return {}; }
   const Lease* const before = place.lease == 0 ? nullptr : &leases_.at(place.lease);
-  if (before != nullptr && time_ms < before->not_before_ms && !place.is_retried) {
-    return "which was given back for later";
-  }
+  if (before != nullptr && time_ms < before->not_before_ms) { return "which was given back for later"; }
   place.deliveries += before != nullptr && !before->is_released ? 1 : 0;
   if (place.deliveries == lease.deliveries) { return {}; }
   return "and counts " + std::to_string(lease.deliveries) + " deliveries, not " + std::to_string(place.deliveries);
@@ -239,13 +236,12 @@ void GroupModel::give_back(const wire::GroupChange& asked, Log log) {
 /// No operator asks for one here. A leader does, so that a withdrawn event blocks no lane.
 void GroupModel::retry(const wire::GroupChange& asked, Log log) {
   const wire::GroupPart& part = asked.parts.front();
-  if (!log.events[part.to.value - 1].removed_by) {
-    return verdict_.fail("the delay of position " + std::to_string(part.to.value) + " ends early");
-  }
   if (std::holds_alternative<wire::Refused>(table_.resolve(asked, now(log)))) { return; }
   Lane& lane = lanes_.at(part.lane);
   for (auto each = lane.upper_bound(part.from.value); each != lane.upper_bound(part.to.value); ++each) {
-    each->second.is_retried = true;
+    if (!log.events[each->first - 1].removed_by) {
+      return verdict_.fail("the delay of position " + std::to_string(each->first) + " ends early");
+    }
   }
 }
 

@@ -72,7 +72,6 @@ class GroupModel {
   struct Place {
     std::uint64_t lease = 0;       ///< the lease that had it last; 0 = none
     std::uint32_t deliveries = 0;  ///< how often it was handed out alone
-    bool is_retried = false;       ///< the delay of its nack has ended early
   };
   /// Unfinished events by position. Those that retention has removed leave it when they are met.
   using Lane = std::map<std::uint64_t, Place>;

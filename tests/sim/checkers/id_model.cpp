@@ -3,11 +3,16 @@
 #include <algorithm>
 #include <iterator>
 
+#include "broker/core/names/internal_topics.hpp"
+
 namespace weir::sim {
 namespace {
 
 /// An id that is remembered to have been released so often can only be claimed with a lease, or without an owner.
 constexpr std::ptrdiff_t kReleasesAllowed = 16;
+/// As the manual states them.
+constexpr std::uint64_t kFiveMinutesMs = 300'000;
+constexpr std::uint64_t kWindowOfCompactionMs = 3'600'000;
 
 [[nodiscard]] IdModel::Id id_in(const wire::IdClaim& claim) {
   return {claim.topic, claim.source, claim.id};
@@ -29,15 +34,21 @@ void IdModel::begin(raft::Index index, std::uint64_t time_ms) {
 
 /// The window includes its last moment. Off is a window of no length, during which nothing is found.
 void IdModel::follow_window(Topic& topic) const {
-  if (topic.dedup.kind == wire::Setting::Kind::off) {
-    topic.off_until = index_;
-  } else if (topic.dedup.kind != wire::Setting::Kind::value) {
-    return;
+  using Kind = wire::Setting::Kind;
+  if (topic.dedup.kind == Kind::off) { topic.off_until = index_; }
+  if (topic.dedup.kind == Kind::off || topic.dedup.kind == Kind::value) {
+    return forget_before(topic.by_time, leaps_.before(time_ms_, topic.dedup.value));
   }
-  while (!topic.by_time.empty() && topic.by_time.begin()->first < leaps_.before(time_ms_, topic.dedup.value)) {
-    forget(*topic.by_time.begin()->second);
-    topic.by_time.erase(topic.by_time.begin());
-  }
+  if (topic.dedup.kind == Kind::forever || level_ < wire::Level::lasting_ids) { return; }
+  for (KnownId* const key : std::exchange(topic.early_keys, {})) { forget(*key); }
+  forget_before(topic.in_window, leaps_.before(time_ms_, kFiveMinutesMs));
+  if (topic.age.kind == Kind::off) { return; }
+  const std::uint64_t own_ms = leaps_.before(time_ms_, std::max(topic.age.value, kFiveMinutesMs));
+  forget_before(topic.claims, std::min(own_ms, aged_before_ms_));
+}
+
+void IdModel::forget_before(std::multimap<std::uint64_t, KnownId*>& ids, std::uint64_t time_ms) const {
+  for (; !ids.empty() && ids.begin()->first < time_ms; ids.erase(ids.begin())) { forget(*ids.begin()->second); }
 }
 
 void IdModel::forget(KnownId& known) const {
@@ -60,40 +71,48 @@ void IdModel::part(Topic& topic, KnownId& known) const {
 
 KnownId* IdModel::add_event(const Id& id, std::uint64_t position) {
   if (!remembers_ids(std::get<0>(id))) { return nullptr; }
-  KnownId& known = ids_[id].emplace_back(KnownId{.position = position, .since = index_});
+  KnownId& known = ids_[id].emplace_back(KnownId{.position = position, .since = index_, .time_ms = time_ms_});
   topics_[std::get<0>(id)].by_time.emplace(time_ms_, &known);
   return &known;
 }
 
 KnownId* IdModel::add_key(const std::string& topic) {
-  KnownId& known = keys_.emplace_back(KnownId{.since = index_, .is_release = true});
+  KnownId& known = keys_.emplace_back(KnownId{.since = index_, .time_ms = time_ms_, .is_release = true});
   topics_[topic].by_time.emplace(time_ms_, &known);
   return &known;
 }
 
 KnownId* IdModel::add_key_in_window(const std::string& topic) {
-  return outlives_retention(topic) ? topics_.at(topic).in_window.emplace_back(add_key(topic)) : nullptr;
+  if (!outlives_retention(topic)) { return nullptr; }
+  KnownId* const key = add_key(topic);
+  topics_.at(topic).in_window.emplace(time_ms_, key);
+  if (level_ < wire::Level::lasting_ids) { topics_.at(topic).early_keys.push_back(key); }
+  return key;
 }
 
 void IdModel::remove_event(const std::string& topic, KnownId& known) {
   known.is_in_window = outlives_retention(topic);
-  known.is_in_window ? topics_.at(topic).in_window.push_back(&known) : part(topics_.at(topic), known);
+  if (!known.is_in_window) { return part(topics_.at(topic), known); }
+  topics_.at(topic).in_window.emplace(known.time_ms, &known);
+  follow_window(topics_.at(topic));
 }
 
 bool IdModel::outlives_retention(const std::string& topic) const {
   const auto known = topics_.find(topic);
   const wire::Setting::Kind kind = known == topics_.end() ? wire::Setting::Kind::unset : known->second.dedup.kind;
-  return (kind == wire::Setting::Kind::value && level_ >= wire::Level::outliving_ids) ||
-         (kind == wire::Setting::Kind::forever && level_ >= wire::Level::dedup_rule);
+  if (level_ >= wire::Level::lasting_ids) { return kind != wire::Setting::Kind::off && !broker::is_internal(topic); }
+  return (kind == wire::Setting::Kind::value && !known->second.is_window_implied) ||
+         kind == wire::Setting::Kind::forever;
 }
 
-void IdModel::set_dedup(const std::string& topic, wire::Setting dedup) {
+void IdModel::set(const std::string& topic, const wire::TopicSettings& settings) {
   Topic& changed = topics_[topic];
   follow_window(changed);
+  changed.is_window_implied = settings.compact == true && settings.dedup_ms == wire::Setting{};
+  const wire::Setting dedup = changed.is_window_implied ? wire::Setting::of(kWindowOfCompactionMs) : settings.dedup_ms;
   changed.dedup = dedup;
-  if (!outlives_retention(topic)) {
-    for (KnownId* const known : std::exchange(changed.in_window, {})) { forget(*known); }
-  }
+  changed.age = settings.age_ms;
+  if (!outlives_retention(topic)) { forget_before(changed.in_window, UINT64_MAX); }
   if (dedup.kind != wire::Setting::Kind::forever) {
     changed.forever_from.reset();
     for (KnownId* const known : std::exchange(changed.outlived, {})) { forget(*known); }
@@ -104,12 +123,41 @@ void IdModel::set_dedup(const std::string& topic, wire::Setting dedup) {
 }
 
 void IdModel::remove_topic(const std::string& topic) {
-  set_dedup(topic, {});
-  for (KnownId* const known : std::exchange(topics_.at(topic).claims, {})) { forget(*known); }
-  std::erase_if(leased_, [this, &topic](const Id& id) {
+  set(topic, {});
+  forget_before(topics_.at(topic).in_window, UINT64_MAX);
+  forget_before(topics_.at(topic).claims, UINT64_MAX);
+  const auto goes = [this, &topic](const Id& id) {
     if (std::get<0>(id) == topic) { forget(ids_.at(id).back()); }
     return std::get<0>(id) == topic;
+  };
+  std::erase_if(leased_, goes);
+  std::erase_if(unrecorded_, goes);
+}
+
+// --- replaced events
+
+void IdModel::add_replaced(const Id& id, const std::string& body, std::uint64_t due_ms) {
+  if (level_ < wire::Level::lasting_ids) { return; }
+  ids_[id].push_back({.since = index_, .replaced_body = body, .due_ms = due_ms});
+  unrecorded_.insert(id);
+}
+
+bool IdModel::record_replaced(const wire::ReplacedId& replaced, std::uint64_t entry_ms) {
+  const auto id = std::ranges::find_if(unrecorded_, [&](const Id& each) {
+    const auto& [topic, source, name] = each;
+    return wire::id_hash(topic, source, name) == replaced.hash && ids_.at(each).back().due_ms == replaced.due_ms;
   });
+  if (id == unrecorded_.end()) { return false; }
+  KnownId& known = ids_.at(*id).back();
+  unrecorded_.erase(id);
+  if (!remembers_ids(replaced.topic)) {
+    forget(known);
+    return false;
+  }
+  Topic& topic = topics_[replaced.topic];
+  topic.by_time.emplace(entry_ms, &known);
+  topic.in_window.emplace(entry_ms, &known);
+  return true;
 }
 
 // --- claims
@@ -121,6 +169,12 @@ bool IdModel::apply(const wire::IdClaim& claim, std::uint64_t entry_ms) {
     return false;
   }
   if (const KnownId* const known = find(id)) {
+    if (known->replaced_body && claim.action == wire::ClaimAction::release && claim.owner.empty()) {
+      forget(ids_.at(id).back());
+      if (unrecorded_.erase(id) > 0) { return false; }
+      note_claim(id, releases_[id].emplace_back(KnownId{.since = index_, .is_release = true}), entry_ms);
+      return true;
+    }
     const bool is_own = known->position == 0 && !claim.owner.empty() && known->owner == claim.owner;
     return is_own && change_own(id, claim, entry_ms);
   }
@@ -167,13 +221,18 @@ bool IdModel::change_own(const Id& id, const wire::IdClaim& claim, std::uint64_t
 
 void IdModel::note_claim(const Id& id, KnownId& known, std::uint64_t entry_ms) {
   Topic& topic = topics_[std::get<0>(id)];
-  topic.claims.push_back(&known);
+  topic.claims.emplace(entry_ms, &known);
   topic.by_time.emplace(entry_ms, &known);
   claims_.push_back({.topic = &topic, .known = &known});
   claims_by_time_.emplace(entry_ms, claims_.back());
 }
 
 void IdModel::end_claims(raft::Index before, std::uint64_t before_ms) {
+  if (level_ >= wire::Level::lasting_ids) {
+    aged_before_ms_ = std::max(aged_before_ms_, before_ms);
+    for (auto& [name, topic] : topics_) { follow_window(topic); }
+    return;
+  }
   for (; !claims_.empty() && claims_.front().known->since < before; claims_.pop_front()) {
     part(*claims_.front().topic, *claims_.front().known);
   }

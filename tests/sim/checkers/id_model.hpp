@@ -25,11 +25,15 @@ struct KnownId {
   std::uint64_t position = 0;          ///< position of the event; 0 = the id was only claimed
   raft::Index since;                   ///< the entry that added it
   std::optional<raft::Index> to = {};  ///< the entry that removed it, or the first one after its lease or its window
+  std::uint64_t time_ms = 0;           ///< of an event or a key: when it was stored
   bool is_in_window = false;           ///< retention has removed its event, and left it to its window
   // --- of a claim
   std::string owner = {};
   std::uint64_t expires_ms = 0;  ///< 0 = it has no lease
   bool is_release = false;       ///< it only counts how often the id was released
+  // --- of a delayed event that was replaced
+  std::optional<std::string> replaced_body = {};
+  std::uint64_t due_ms = 0;
 };
 
 class IdModel {
@@ -52,9 +56,13 @@ class IdModel {
   void remove_event(const std::string& topic, KnownId& known);
   /// A claim is as old as its entry says. Returns true if something was noted that lasts for good.
   bool apply(const wire::IdClaim& claim, std::uint64_t entry_ms);
+  /// Its window begins with record_replaced().
+  void add_replaced(const Id& id, const std::string& body, std::uint64_t due_ms);
+  /// Returns true if something was noted that lasts for good.
+  bool record_replaced(const wire::ReplacedId& replaced, std::uint64_t entry_ms);
   void raise(wire::Level level) { level_ = level; }
   void end_claims(raft::Index before, std::uint64_t before_ms);
-  void set_dedup(const std::string& topic, wire::Setting dedup);
+  void set(const std::string& topic, const wire::TopicSettings& settings);
   /// Requires that its events were removed.
   void remove_topic(const std::string& topic);
 
@@ -78,12 +86,15 @@ class IdModel {
  private:
   struct Topic {
     wire::Setting dedup;
-    std::optional<raft::Index> forever_from;         ///< ids added from this entry on outlive their events
-    std::vector<KnownId*> outlived;                  ///< ids that have outlived their events
-    std::vector<KnownId*> in_window;                 ///< likewise, by a window
-    std::vector<KnownId*> claims;                    ///< for good, and releases
-    std::multimap<std::uint64_t, KnownId*> by_time;  ///< all but leases, until a window has passed them
-    raft::Index off_until;                           ///< the last entry that found its dedup off
+    bool is_window_implied = false;                    ///< by compaction
+    wire::Setting age;                                 ///< of its retention
+    std::optional<raft::Index> forever_from;           ///< ids added from this entry on outlive their events
+    std::vector<KnownId*> outlived;                    ///< ids that have outlived their events
+    std::multimap<std::uint64_t, KnownId*> in_window;  ///< all that only a window keeps, by time
+    std::vector<KnownId*> early_keys;                  ///< those of them that are keys from before Level::lasting_ids
+    std::multimap<std::uint64_t, KnownId*> claims;     ///< for good, and releases; by time
+    std::multimap<std::uint64_t, KnownId*> by_time;    ///< all but leases, until a window has passed them
+    raft::Index off_until;                             ///< the last entry that found its dedup off
   };
   struct Claim {
     Topic* topic = nullptr;
@@ -99,6 +110,7 @@ class IdModel {
   void part(Topic& topic, KnownId& known) const;
   void forget(KnownId& known) const;
   void follow_window(Topic& topic) const;
+  void forget_before(std::multimap<std::uint64_t, KnownId*>& ids, std::uint64_t time_ms) const;
   void end_old_claims();
 
   raft::Index index_;
@@ -114,6 +126,8 @@ class IdModel {
   std::multimap<std::uint64_t, Claim> claims_by_time_;
   raft::Index claims_before_;
   std::uint64_t claims_before_ms_ = 0;
+  std::uint64_t aged_before_ms_ = 0;  ///< by the broker's retention, from Level::lasting_ids on
+  std::set<Id> unrecorded_;           ///< of replaced events
   wire::Level level_ = wire::Level::first;
 };
 

@@ -37,7 +37,7 @@ void Model::apply_content(const raft::Entry& entry) {
     apply(*decoded, more...);
   };
   if (entry.command == raft::Command::publish || entry.command == raft::Command::batch) {
-    apply_if(wire::PublishView::verify(entry.data));
+    apply_if(wire::PublishView::verify_framed(entry.data));
   } else if (entry.command == raft::Command::dedup) {
     apply_if(wire::decode_dedup(entry.data));
   } else if (entry.command == raft::Command::retain) {
@@ -60,6 +60,7 @@ void Model::apply_content(const raft::Entry& entry) {
       pass(level->time_ms);
       level_ = std::max(level_, level->level);
       if (level_ >= wire::Level::exact_floors && !exact_from_) { exact_from_ = applied_index_; }
+      if (level_ >= wire::Level::selected_removals) { selects_from_ = std::min(selects_from_, applied_index_); }
       groups_.raise(level_);
       ids_.raise(level_);
       transactions_.raise(level_);
@@ -75,6 +76,9 @@ void Model::pass(std::uint64_t time_ms) {
 
 void Model::apply(const wire::DedupEntry& entry) {
   pass(entry.time_ms);
+  for (const wire::ReplacedId& replaced : entry.replaced) {
+    if (ids_.record_replaced(replaced, entry.time_ms)) { claim_entries_.push_back(applied_index_); }
+  }
   for (const auto& claim : entry.claims) {
     if (const ModelDelayed* const waiting = find_delayed(claim.topic, claim.id)) {
       if (claim.action == wire::ClaimAction::release && claim.owner.empty()) {
@@ -122,7 +126,7 @@ void Model::apply(const wire::TokenEntry& entry) {
     const bool is_admin = change.name == kAdminToken;
     if (change.action == wire::TokenAction::remove) {
       if (!is_admin) { tokens_.erase(change.name); }
-    } else if (is_admin || !tokens_.empty()) {
+    } else if (change.action != wire::TokenAction::replace && (is_admin || !tokens_.empty())) {
       tokens_.insert(change.name);
     }
   }
@@ -146,16 +150,15 @@ std::uint64_t Model::bytes(const std::string& topic) const {
 Model::Usage Model::usage(std::string_view prefix) const {
   Usage usage;
   for (auto each = topics_.lower_bound(prefix); each != topics_.end() && each->first.starts_with(prefix); ++each) {
-    if (settings_of(each->first).back().compact != true) {
-      usage.least += each->second.bytes;
-      usage.most += each->second.bytes;
-      continue;
-    }
+    Usage own;
     for (const std::uint64_t position : each->second.positions) {
       const ModelEvent& event = events_[position - 1];
-      usage.least += event.removed_by ? 0 : event.body.size();
-      usage.most += event.omitted_by ? 0 : event.body.size();
+      own.least += event.removed_by ? 0 : event.body.size();
+      own.most += event.omitted_by ? 0 : event.body.size();
     }
+    const bool is_compacted = settings_of(each->first).back().compact == true;
+    usage.least += is_compacted ? own.least : std::min(own.least, each->second.bytes);
+    usage.most += is_compacted ? own.most : std::max(own.most, each->second.bytes);
   }
   return usage;
 }

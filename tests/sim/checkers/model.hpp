@@ -97,14 +97,18 @@ class Model {
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
   /// Of the bodies from its floor on. Holes count too.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
-  /// The same without the holes of compacted topics, of all topics whose names begin so. A withdrawn event may count
-  /// for as long as it is stored.
+  /// The same without holes, of all topics whose names begin so. A withdrawn event may count for as long as it is
+  /// stored and, unless its topic is compacted, until a quota's next recount.
   struct Usage {
     std::uint64_t least = 0;
     std::uint64_t most = 0;
   };
   [[nodiscard]] Usage usage(std::string_view prefix) const;
   [[nodiscard]] bool is_closed(std::string_view topic) const;
+  /// The entry that has created it; 0 if none has. Members may know an earlier one, unless it is below kEndingPrefix.
+  [[nodiscard]] raft::Index incarnation(const std::string& topic) const {
+    return topics_.contains(topic) ? topics_.at(topic).created_at : raft::Index{};
+  }
   /// Without those that were removed, later partitions, and the broker's own.
   [[nodiscard]] std::size_t topic_count() const;
   /// The name of a topic of which retention has yet to remove something; empty if there is none.
@@ -203,8 +207,9 @@ class Model {
     /// Its settings since the start, latest last. A leader may have worked out a floor by any of them.
     std::vector<wire::TopicSettings> settings{{}};
     std::optional<std::uint64_t> expire_ms;  ///< its own
-    std::uint64_t created_after = 0;         ///< a position
-    std::uint64_t since_ms = 0;              ///< its creation, its last event or its removal, whichever came last
+    raft::Index created_at;
+    std::uint64_t created_after = 0;  ///< a position
+    std::uint64_t since_ms = 0;       ///< its creation, its last event or its removal, whichever came last
     bool is_closed = false;
     bool is_pinned = false;               ///< it was ever deleted, or created below Level::expiry
     std::map<std::string, Timer> timers;  ///< by key
@@ -252,6 +257,8 @@ class Model {
   /// The waiting event that a request with this id finds; null if there is none.
   [[nodiscard]] const ModelDelayed* find_delayed(std::string_view topic, std::string_view id) const;
   void schedule_event(const wire::EventView& envelope);
+  /// It was replaced or removed, and keeps its id.
+  void end_delayed(const ModelDelayed& event);
   void apply_takes(const wire::PublishView& entry, const wire::RequestView& request);
 
   // --- topics and keys that end (model_endings.cpp)
@@ -305,6 +312,7 @@ class Model {
   }
   void raise_floor(Topic& topic, std::uint64_t first_offset);
   void apply(const wire::TopicEntry& entry);
+  [[nodiscard]] bool meets_condition(const wire::TopicChange& change) const;
   void remove_topic(const std::string& name, Topic& topic, broker::LossCause cause);
   void apply(const wire::PackEntry& entry);
   void cut(raft::Index last);
@@ -321,7 +329,14 @@ class Model {
 
   // --- removals of single events (model_removal.cpp)
   void withdraw(const wire::TopicChange& change);
+  [[nodiscard]] bool keeps_latest(std::string_view topic) const;
+  [[nodiscard]] bool is_overtaken(const wire::TopicChange& change) const;
+  void withdraw(ModelEvent& event, const wire::EventRemoval::Event& named);
   [[nodiscard]] bool is_latest_of_key(const ModelEvent& event) const;
+  /// Requires an event that was just withdrawn.
+  void check_key_ends(const ModelEvent& event);
+  /// The event that was stored last is a copy of the one at this position.
+  void note_copy(std::uint64_t source);
   /// Packs leave the event out from now on.
   void omit(ModelEvent& event);
 
@@ -365,6 +380,8 @@ class Model {
   std::optional<raft::Index> exact_from_;
   raft::Index erasure_at_;  ///< the latest ERASE entry
   raft::Index erasure_to_;
+  raft::Index last_removal_;
+  raft::Index selects_from_{kNumberLimit};  ///< the entry that raised the level to Level::selected_removals
   raft::Index first_index_{1};
   std::vector<raft::Index> first_indexes_;  ///< after each entry
 };

@@ -10,6 +10,7 @@ Model::Topic& Model::open_topic(const std::string& name) {
   const auto [known, is_new] = topics_.try_emplace(name);
   Topic& topic = known->second;
   if (is_new) {
+    topic.created_at = applied_index_;
     topic.created_after = events_.size();
     if (const auto earlier = forgotten_.find(name); earlier != forgotten_.end() && earlier->second != 0) {
       const ModelEvent& last = events_[earlier->second - 1];

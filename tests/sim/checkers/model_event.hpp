@@ -34,6 +34,14 @@ namespace weir::sim {
   return mark == event.headers.end() ? 0 : values::ttl_ms_of(mark->value).value_or(0);
 }
 
+/// The one header by which removals select.
+inline constexpr std::string_view kSubjectHeader = "subject";
+
+[[nodiscard]] inline std::string subject_of(const wire::EventView& event) {
+  const auto header = std::ranges::find(event.headers, kSubjectHeader, &wire::Header::name);
+  return header == event.headers.end() ? std::string() : std::string(header->value);
+}
+
 struct ModelEvent {
   std::string topic;  ///< with its partition
   std::string source;
@@ -52,9 +60,12 @@ struct ModelEvent {
   bool is_tombstone = false;
   bool is_record = false;  ///< of a Kafka client
   bool has_empty_key = false;
+  bool has_ttl = false;
+  std::string subject = {};
+  std::uint64_t original = 0;  ///< of a dead letter, or of its replayed copy: the position of the event that died
   bool is_compacted = false;   ///< that is what has removed it
   bool is_withdrawn = false;   ///< or a client has: DELETE /v1/events
-  bool is_undone = false;      ///< withdrawn from a topic that was never compacted, so it has replaced nothing
+  bool is_undone = false;      ///< withdrawn from a topic that was not compacted, so it has replaced nothing
   bool is_named_late = false;  ///< a removal was applied after a merge had left it out
   bool is_needed = true;       ///< a reader that misses it must be told
 

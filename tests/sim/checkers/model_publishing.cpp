@@ -37,7 +37,7 @@ void Model::apply(const wire::PublishView& entry) {
       apply(entry, request);
     } else if (entry.event(request.first_event).topic == kResultsTopic) {
       apply_result(entry.event(request.first_event), request.commits.front());
-    } else {
+    } else if (ids_.find(id_of(entry.event(request.first_event))) != nullptr || meets_expectations(entry, request)) {
       apply_letter(entry.event(request.first_event), request.commits.front());
     }
   }
@@ -52,11 +52,12 @@ std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wi
   }
   if (answer_by_key(key, batch) || !accepts(entry, request)) { return {}; }
   const bool may_repeat = !key.empty() || (request.producer && producers_.has_lost_track(request.producer->id));
+  const std::size_t events_before = events_.size();
   BatchAnswer answer{.index = applied_index_, .positions = {}};
   for (std::uint32_t i = 0; i < request.event_count; ++i) {
     const wire::EventView event = entry.event(request.first_event + i);
     const KnownId* const known = event.id.empty() ? nullptr : ids_.find(id_of(event));
-    // Clients repeat a delayed event only with the same content, and never in a batch with a key.
+    // Clients repeat a delayed event only with the same content, and give it no id in a batch with a key.
     if (find_delayed(broker::destination(event), event.id) != nullptr) { continue; }
     // Only an id, a key or a producer's row makes a request safe to repeat.
     if (known == nullptr && !bodies_.emplace(event.body).second && event.id.empty() && !may_repeat &&
@@ -65,14 +66,20 @@ std::vector<std::uint64_t> Model::apply(const wire::PublishView& entry, const wi
     }
     if (known == nullptr && event.topic == broker::kScheduleTopic) {
       schedule_event(event);
+      // Its key may last longer than the model knows (Retrier), and members keep their log for that.
+      if (!key.empty()) { with_outlived_ids_.emplace(broker::destination(event)); }
       continue;
     }
+    coverage_.replaced_duplicates += known != nullptr && known->replaced_body ? 1 : 0;
     coverage_.packed_duplicates += known != nullptr && known->since <= packed_to_ ? 1 : 0;
     batch.stored.push_back(known == nullptr ? store(event) : 0);
     if (known == nullptr && !key.empty()) { key_ids_[batch.stored.back()] = ids_.add_key(std::get<0>(id_of(event))); }
     answer.positions.push_back(known == nullptr ? batch.stored.back() : known->position);
   }
   if (!key.empty()) {
+    if (events_.size() == events_before && level_ >= wire::Level::lasting_ids) {
+      claim_entries_.push_back(applied_index_);
+    }
     remember_batch(key, std::move(batch));
     answers_[key].push_back(answer);
   }
@@ -100,6 +107,7 @@ void Model::apply_letter(const wire::EventView& letter, const wire::GroupPositio
   const bool is_new = ids_.find(id_of(letter)) == nullptr;
   if (groups_.commit_in_batch(commit, log()) && is_new) {
     store(letter);
+    note_copy(commit.position.value);
     ++coverage_.dead_letters;
     coverage_.packed_dead_letters += is_packed ? 1 : 0;
   }
@@ -113,6 +121,7 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
     const wire::EventView event = entry.event(request.first_event + i);
     const bool has_id = !event.id.empty() && ids_.remembers_ids(std::string(broker::destination(event)));
     if (const KnownId* known = has_id ? ids_.find(id_of(event)) : nullptr) {
+      if (known->replaced_body == event.body) { continue; }
       if (known->position == 0 || events_[known->position - 1].body != event.body) {
         return false;  // claimed, or used for something else
       }
@@ -134,6 +143,7 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
 /// Clients here expect an offset of a topic's first partition. Their events must not go to another.
 bool Model::meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const {
   return std::ranges::all_of(request.expectations, [&](const wire::Expectation& expectation) {
+    if (expectation.topic == broker::kLastRemovalName) { return expectation.next.value == last_removal_.value; }
     for (std::uint32_t i = 0; i < request.event_count; ++i) {
       const std::string_view name = entry.event(request.first_event + i).topic;
       if (topic_in(name) == expectation.topic && name != expectation.topic) { return false; }
@@ -156,7 +166,10 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .log_index = applied_index_,
                      .is_tombstone = wire::is_tombstone(event.content_type, event.body),
                      .is_record = has_header_named(event, "$created"),
-                     .has_empty_key = has_header_named(event, "$empty-key")});
+                     .has_empty_key = has_header_named(event, "$empty-key"),
+                     .has_ttl = ttl_of(event) != 0,
+                     .subject = subject_of(event)});
+  if (broker::replayed_group(event.topic)) { note_copy(std::stoull(std::string(event.id))); }
   if (event.topic.starts_with("k/") || event.topic == kEndingKeysTopic) {
     keys_[{std::string(topic_in(event.topic)), events_.back().key}].push_back(position);
   }

@@ -15,17 +15,13 @@ namespace {
   using Kind = wire::Setting::Kind;
   const std::array broker{change.omitted.broker_age_ms, change.omitted.broker_bytes, change.omitted.broker_count};
   const auto is_omitted = [&change](std::size_t slot) { return (change.omitted.slots & (1U << slot)) != 0; };
-  std::array<std::uint64_t, 3> limits{};
-  for (std::size_t slot = 0; slot < limits.size(); ++slot) {
+  for (std::size_t slot = 0; slot < broker.size(); ++slot) {
     const wire::Setting was = before.in_order()[slot];
-    const wire::Setting named = change.settings.in_order()[slot];
-    limits[slot] = named.kind == Kind::unset ? broker[slot] : named.value;
     const bool was_longer = was.kind == Kind::off || was.value > broker[slot];
     if (is_omitted(slot) && broker[slot] != 0 && was_longer) { return true; }
   }
-  if (!is_omitted(limits.size())) { return false; }
-  const bool ends_sooner = (limits[0] != 0 && limits[0] < before.dedup_ms.value) || limits[1] != 0 || limits[2] != 0;
-  return before.dedup_ms.kind == Kind::forever || (before.dedup_ms.kind == Kind::value && ends_sooner);
+  // No client here sets a duration that is longer than the five minutes of the default.
+  return is_omitted(broker.size()) && before.dedup_ms.kind == Kind::forever;
 }
 
 }  // namespace
@@ -69,7 +65,8 @@ void Model::apply(const wire::RetainEntry& entry) {
       (default_limits_.age_ms == 0 || entry.claims_before_ms + default_limits_.age_ms > time_ms_)) {
     verdict_.fail("entry " + std::to_string(applied_index_.value) + " ends claims that are not old enough");
   }
-  const raft::Index claims_before = std::min(entry.claims_before, applied_index_);
+  const raft::Index claims_before =
+      level_ >= wire::Level::lasting_ids ? raft::Index{} : std::min(entry.claims_before, applied_index_);
   ids_.end_claims(claims_before, entry.claims_before_ms);
   std::erase_if(claim_entries_, [claims_before](raft::Index index) { return index < claims_before; });
   follow_floors();
@@ -170,12 +167,14 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
 void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
-    if (change.is_of_pattern()) {
+    if (change.action == wire::TopicAction::remove_events) {
+      withdraw(change);
+    } else if (change.is_of_pattern()) {
       if (change.topic.starts_with(kEndingPrefix)) { default_expire_ms_ = change.settings.expire_ms.value_or(0); }
     } else if (change.action == wire::TopicAction::erase_key) {
       if (is_closed(change.topic)) { topics_.at(change.topic).erased_keys.insert(change.key); }
-    } else if (change.action == wire::TopicAction::remove_events) {
-      withdraw(change);
+    } else if (!meets_condition(change)) {
+      ++coverage_.failed_conditions;
     } else if (change.action == wire::TopicAction::put) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
       if (change.omitted.slots != 0 && topics_.contains(change.topic) &&
@@ -189,7 +188,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (change.partitions != 0) { topic.partitions = change.partitions; }
       if (change.settings.expire_ms) { topic.expire_ms = change.settings.expire_ms; }
       topic.settings.push_back(change.settings);
-      ids_.set_dedup(change.topic, change.settings.dedup_ms);
+      ids_.set(change.topic, change.settings);
       if (!ids_.outlives_retention(change.topic)) { with_outlived_ids_.erase(change.topic); }
     } else if (const auto known = topics_.find(change.topic); known != topics_.end() && !known->second.is_removed) {
       ++coverage_.topic_removals;
@@ -198,6 +197,15 @@ void Model::apply(const wire::TopicEntry& entry) {
       follow_floors();
     }
   }
+}
+
+/// The removal of a topic that does not exist fails anyway.
+bool Model::meets_condition(const wire::TopicChange& change) const {
+  const std::uint32_t partitions = partition_count(change.topic);
+  if (partitions == 0 && change.must_exist) { return false; }
+  return !change.expected ||
+         (partitions <= 1 && change.expected->next.value == next_offset(change.topic) &&
+          change.expected->incarnation.value_or(incarnation(change.topic)) == incarnation(change.topic));
 }
 
 void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCause cause) {

@@ -16,7 +16,11 @@ void Model::schedule_event(const wire::EventView& envelope) {
   const std::string topic(delayed.event.topic);
   const std::uint64_t position = store(envelope);
   open_topic(topic);
-  if (has_header_named(envelope, values::kReplaceMark)) { schedule_.replace(topic, envelope.key, applied_index_); }
+  const bool replaces = has_header_named(envelope, values::kReplaceMark);
+  if (const ModelDelayed* const earlier = replaces ? schedule_.last_with_key(topic, envelope.key) : nullptr) {
+    end_delayed(*earlier);
+    ++coverage_.replaced_events;
+  }
   schedule_.add({.topic = topic,
                  .id = std::string(envelope.id),
                  .body = std::string(envelope.body),
@@ -25,8 +29,14 @@ void Model::schedule_event(const wire::EventView& envelope) {
                  .has_known_id = !envelope.id.empty() && ids_.remembers_ids(topic),
                  .stored_ms = time_ms_,
                  .due_ms = delayed.due_ms,
+                 .is_timed = delayed.is_timed && level_ >= wire::Level::dated_lead,
                  .number = position,
                  .envelope = position});
+}
+
+void Model::end_delayed(const ModelDelayed& event) {
+  schedule_.cancel(event.envelope, applied_index_);
+  if (event.has_known_id) { ids_.add_replaced({event.topic, "", event.id}, event.body, event.due_ms); }
 }
 
 void Model::apply_takes(const wire::PublishView& entry, const wire::RequestView& request) {

@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "broker/core/ports/removal.hpp"
+#include "broker/core/reading/removal.hpp"
 #include "tests/sim/checkers/model.hpp"
 
 namespace weir::sim {
@@ -18,6 +18,7 @@ struct Removal {
   std::uint64_t target = 0;            ///< the position of an event that it names; 0 = it names none
   raft::Index begun_at = {};           ///< the last committed entry before the first page
   raft::Index asked_at = {};           ///< and before the current one
+  bool reaches_copies = false;         ///< the level was high enough before the first page
   std::set<std::uint64_t> found = {};  ///< positions
 };
 
@@ -35,10 +36,13 @@ class RemovalChecker {
   [[nodiscard]] raft::Index purged(raft::Index index);
 
  private:
-  [[nodiscard]] bool is_named(const Removal& removal, const ModelEvent& event) const;
+  /// `topic` is that of the event, or the one that it waits for.
+  [[nodiscard]] static bool is_named(const Removal& removal, const ModelEvent& event, std::string_view topic);
+  [[nodiscard]] bool may_take(const Removal& removal, const wire::EventRemoval::Event& found) const;
+  /// Whether it is the latest event of a key in its partition, and either compaction or a time to live keeps it.
+  [[nodiscard]] bool may_stay(const Removal& removal, const ModelEvent& event) const;
   void check_complete(const Removal& removal);
-  /// Whether the key had a successor of the named event, or ended with a tombstone, during the whole request.
-  [[nodiscard]] bool is_replaced(const Removal& removal) const;
+  void check_copies(const Removal& removal);
   void fail(const Removal& removal, const std::string& what);
 
   Verdict& verdict_;

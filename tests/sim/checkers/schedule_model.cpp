@@ -60,16 +60,14 @@ void ScheduleModel::cancel_topic(const std::string& topic, raft::Index index) {
   }
 }
 
-void ScheduleModel::replace(const std::string& topic, std::string_view key, raft::Index index) {
+const ModelDelayed* ScheduleModel::last_with_key(const std::string& topic, std::string_view key) const {
   const ModelDelayed* last = nullptr;
   for (const auto& [envelope, event] : waiting_) {
     if (event->topic == topic && event->key == key && (last == nullptr || event->number > last->number)) {
       last = event;
     }
   }
-  if (last == nullptr) { return; }
-  cancel(last->envelope, index);
-  ++coverage_.replaced_events;
+  return last;
 }
 
 std::size_t ScheduleModel::count_of(const std::string& topic) const {
@@ -85,9 +83,12 @@ const ModelDelayed* ScheduleModel::find(std::string_view topic, std::string_view
   return found == waiting_.end() ? nullptr : found->second;
 }
 
-const ModelDelayed* ScheduleModel::overdue(std::uint64_t time_ms, const LeapModel& leaps) const {
-  const auto found = std::ranges::find_if(
-      waiting_, [&](const auto& row) { return row.second->due_ms <= time_ms && !leaps.skips(row.second->due_ms); });
+const ModelDelayed* ScheduleModel::overdue(std::uint64_t time_ms, std::uint64_t clocks_ms,
+                                           const LeapModel& leaps) const {
+  const auto found = std::ranges::find_if(waiting_, [&](const auto& row) {
+    const ModelDelayed& event = *row.second;
+    return event.due_ms <= (event.is_timed ? std::min(time_ms, clocks_ms) : time_ms) && !leaps.skips(event.due_ms);
+  });
   return found == waiting_.end() ? nullptr : found->second;
 }
 

@@ -31,6 +31,7 @@ struct ModelDelayed {
   bool has_known_id = false;  ///< false if it has no id, or its topic ignored ids when it was scheduled
   std::uint64_t stored_ms = 0;
   std::uint64_t due_ms = 0;
+  bool is_timed = false;       ///< it also waits for the clocks
   std::uint64_t number = 0;    ///< the position of its first envelope
   std::uint64_t envelope = 0;  ///< and of its latest
   std::optional<raft::Index> cancelled_by = {};
@@ -50,21 +51,26 @@ class ScheduleModel {
   void move(std::uint64_t envelope, std::uint64_t to);
   void cancel(std::uint64_t envelope, raft::Index index);
   void cancel_topic(const std::string& topic, raft::Index index);
-  /// Cancels the waiting event that was scheduled last with this key, if there is one.
-  void replace(const std::string& topic, std::string_view key, raft::Index index);
   /// The next entry has been applied.
   void end_entry() { counts_.push_back(waiting_.size()); }
 
   // --- questions
   /// The waiting event with this id; null if there is none.
   [[nodiscard]] const ModelDelayed* find(std::string_view topic, std::string_view id) const;
+  /// Likewise, the one that was scheduled last with this key.
+  [[nodiscard]] const ModelDelayed* last_with_key(const std::string& topic, std::string_view key) const;
+  [[nodiscard]] bool waits(const ModelDelayed& event) const { return waiting_.contains(event.envelope); }
+  /// By the position of their envelopes.
+  [[nodiscard]] const std::map<std::uint64_t, ModelDelayed*>& waiting() const { return waiting_; }
   [[nodiscard]] std::size_t count_of(const std::string& topic) const;
   /// Whether an event waits in an envelope at or before this position.
   [[nodiscard]] bool waits_up_to(std::uint64_t position) const {
     return !waiting_.empty() && waiting_.begin()->first <= position;
   }
-  /// A waiting event that is due by this log time, and not at one that was skipped; null if there is none.
-  [[nodiscard]] const ModelDelayed* overdue(std::uint64_t time_ms, const LeapModel& leaps) const;
+  /// A waiting event that is due by this log time, and not at one that was skipped; null if there is none. `clocks_ms`:
+  /// what the slowest clock shows.
+  [[nodiscard]] const ModelDelayed* overdue(std::uint64_t time_ms, std::uint64_t clocks_ms,
+                                            const LeapModel& leaps) const;
   [[nodiscard]] bool has_skipped(const std::string& topic, const LeapModel& leaps) const;
   /// All that were ever scheduled, oldest first.
   [[nodiscard]] const std::deque<ModelDelayed>& all() const { return all_; }

@@ -16,6 +16,8 @@ constexpr std::array kAroundCore{
     MutantRow{"forward_repeated", "the network delivers a forwarded write twice", Mistake::forward_repeated},
     MutantRow{"refusal_flipped", "refused votes arrive as granted", Mistake::refusal_flipped},
     MutantRow{"reply_inflated", "append replies claim one entry more than they have", Mistake::reply_inflated},
+    MutantRow{"frame_unchecked", "a net thread's frames hold other bodies than the request", Mistake::frame_unchecked},
+    MutantRow{"digest_miscomputed", "a framed request carries wrong digests", Mistake::digest_miscomputed},
 };
 
 std::string_view switched_on;

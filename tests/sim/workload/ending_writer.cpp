@@ -5,6 +5,7 @@
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/workload/framing.hpp"
 
 namespace weir::sim {
 namespace {
@@ -85,6 +86,13 @@ wire::TopicChange EndingWriter::draw_change() {
     change.settings.count = {.kind = wire::Setting::Kind::value, .value = dice_.between(1, 4)};
   } else if (current_ == 0) {
     change.action = wire::TopicAction::remove;
+    if (!removals_.empty() && dice_.chance(1, 3)) { return removals_[dice_.below(removals_.size())]; }
+    const Model& model = world_.checkers->model;
+    if (dice_.chance(1, 2)) {
+      change.expected = wire::ExpectedEnd{.next = Offset{model.next_offset(change.topic)},
+                                          .incarnation = model.incarnation(change.topic)};
+      removals_.push_back(change);
+    }
   } else if (dice_.chance(1, 2)) {
     change.settings.count = {.kind = wire::Setting::Kind::value, .value = dice_.between(2, 15)};
     if (dice_.chance(1, 2)) {
@@ -186,7 +194,7 @@ void EndingWriter::submit(SimNode& node, const std::shared_ptr<Request>& request
   };
   broker::WriteRequest write =
       request->claim ? broker::WriteRequest(*request->claim) : broker::to_write_request(request->bytes).value();
-  node.node().write(std::move(write), kEndingTimeoutMs, std::move(done));
+  node.node().write(perhaps_framed(world_, node, std::move(write)), kEndingTimeoutMs, std::move(done));
 }
 
 }  // namespace weir::sim

@@ -48,7 +48,8 @@ class EndingWriter {
   std::size_t current_ = 0;  ///< both in kEndingTopics
   std::size_t previous_ = 0;
   std::array<std::vector<std::shared_ptr<Request>>, kEndingTopics.size()> repeatable_;
-  std::uint64_t last_number_ = 1'000'000;  ///< behind those of other clients
+  std::uint64_t last_number_ = 1'000'000;    ///< behind those of other clients
+  std::vector<wire::TopicChange> removals_;  ///< with conditions; they are retried when the name has another topic
 };
 
 }  // namespace weir::sim

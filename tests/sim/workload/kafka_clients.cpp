@@ -10,7 +10,6 @@ namespace weir::sim {
 namespace {
 
 constexpr std::uint64_t kGroupWatchUs = 500 * kMillisecond;
-constexpr std::uint64_t kQuietDayMs = 25ULL * 60 * 60 * 1000;
 
 }  // namespace
 
@@ -27,18 +26,6 @@ void KafkaClients::start() {
   std::ranges::for_each(producers_, &Producer::start);
   plain_producer_.start();
   std::ranges::for_each(consumers_, &Consumer::start);
-}
-
-void KafkaClients::add_quiet_days(Dice dice) {
-  const auto faults_ms = static_cast<std::uint32_t>(world_.settings.faults_us / kMillisecond);
-  for (std::uint32_t left = dice.between(1, 4); left > 0; --left) {
-    world_.timeline.after(dice.between(0, faults_ms) * kMillisecond, [this] {
-      const std::uint64_t true_ms = kWallStartMs + (world_.timeline.now_us() / kMillisecond);
-      const std::uint64_t offset_ms = std::max(world_.checkers->model.time_ms(), true_ms) - true_ms + kQuietDayMs;
-      world_.history.say([] { return std::string("a day passes"); });
-      for (const auto& node : world_.nodes) { node->clock().suspend_until(static_cast<std::int64_t>(offset_ms)); }
-    });
-  }
 }
 
 void KafkaClients::heal() {

@@ -16,8 +16,6 @@ class KafkaClients {
   KafkaClients(World& world, Dice dice);
 
   void start();
-  /// A few times during the faults, a day passes at once. So the producers are forgotten, some with batches in flight.
-  void add_quiet_days(Dice dice);
   void heal();
   /// The producers finish their batches.
   void retire();

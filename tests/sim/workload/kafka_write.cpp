@@ -5,6 +5,7 @@
 #include "broker/core/features/kafka/kafka.hpp"
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/workload/framing.hpp"
 
 namespace weir::sim {
 namespace {
@@ -76,9 +77,10 @@ void produce_checked(World& world, const KafkaConnection& connection, wire::Publ
                      OutcomeHandler done) {
   std::string text = text_of_request(batch.request(0).producer.value(), std::string(broker::partition_of_batch(batch)));
   SimNode& node = *connection.node;
-  node.later(0, [&node, pipeline = connection.pipeline, timeout_ms, batch = std::move(batch),
+  node.later(0, [&world, &node, pipeline = connection.pipeline, timeout_ms, batch = std::move(batch),
                  check = with_prediction(world, std::move(text), std::move(done))] {
-    node.node().feature<broker::Kafka>().produce(pipeline, batch, timeout_ms, check);
+    const auto sent = std::get<wire::PublishView>(perhaps_framed(world, node, batch));
+    node.node().feature<broker::Kafka>().produce(pipeline, sent, timeout_ms, check);
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/workload/framing.hpp"
 #include "values/stored_header.hpp"
 
 namespace weir::sim {
@@ -20,7 +21,9 @@ void KeyWriter::start() {
   world_.timeline.after(dice_.between(5, 120) * kMillisecond, [this] {
     SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())];
     if (node.running()) {
-      node.later(0, [&node, request = draw()] { node.node().write(request, 1'000, [](const wire::Outcome&) {}); });
+      node.later(0, [this, &node, request = draw()] {
+        node.node().write(perhaps_framed(world_, node, request), 1'000, [](const wire::Outcome&) {});
+      });
     }
     start();
   });
@@ -44,12 +47,18 @@ broker::WriteRequest KeyWriter::draw() {
     return wire::TopicChange{.topic = "k/2", .action = wire::TopicAction::remove, .settings = {}};
   }
   if (dice_.chance(1, 20)) { return wire::TopicChange{.topic = topic(), .settings = kCompacted}; }
+  if (!with_ids_.empty() && dice_.chance(1, 8)) {
+    return broker::to_write_request(with_ids_[dice_.below(with_ids_.size())]).value();
+  }
+  const bool has_ids = dice_.chance(1, 2);
   wire::PublishBuilder builder;
   for (std::size_t left = 1 + dice_.below(4); left > 0; --left) {
     const bool is_late = world_.features.has(Feature::removals) && dice_.chance(1, 4);
-    add_event(builder, is_late ? kLateKeysTopic : topic(), {});
+    add_event(builder, is_late ? kLateKeysTopic : topic(), {}, has_ids ? "v" + std::to_string(++written_) : "");
   }
-  return broker::to_write_request(builder.finish().value()).value();
+  const raft::Bytes bytes = builder.finish().value();
+  if (has_ids) { with_ids_.push_back(bytes); }
+  return broker::to_write_request(bytes).value();
 }
 
 broker::WriteRequest KeyWriter::draw_ending() {
@@ -87,7 +96,8 @@ broker::WriteRequest KeyWriter::draw_records(std::uint32_t partitions) {
   return broker::to_write_request(builder.finish().value()).value();
 }
 
-void KeyWriter::add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers) {
+void KeyWriter::add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers,
+                          std::string_view id) {
   // The higher keys are rare, so they stay deleted for long.
   const std::string key(dice_.below(1 + dice_.below(1 + dice_.below(24))), 'k');
   const bool deletes = dice_.chance(1, 3);
@@ -97,6 +107,7 @@ void KeyWriter::add_event(wire::PublishBuilder& builder, std::string_view topic,
     headers.push_back({.name = values::kEmptyKeyHeader, .value = {}});
   }
   builder.add({.topic = topic,
+               .id = id,
                .key = key,
                .content_type = deletes ? wire::kTombstoneType : "",
                .headers = std::move(headers),

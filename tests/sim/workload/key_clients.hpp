@@ -36,11 +36,13 @@ class KeyWriter {
   [[nodiscard]] broker::WriteRequest draw_ending();
   /// As a Kafka client with a partitioner of its own writes them.
   [[nodiscard]] broker::WriteRequest draw_records(std::uint32_t partitions);
-  void add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers);
+  void add_event(wire::PublishBuilder& builder, std::string_view topic, std::vector<wire::Header> headers,
+                 std::string_view id = {});
 
   World& world_;
   Dice dice_;
   std::uint64_t written_ = 0;
+  std::vector<raft::Bytes> with_ids_;  ///< requests, which are retried at random later times
 };
 
 /// Reads each batch from another node, with nothing but a cursor.

@@ -4,6 +4,7 @@
 
 #include "tests/sim/checkers/checkers.hpp"
 #include "tests/sim/sim_node.hpp"
+#include "tests/sim/workload/framing.hpp"
 
 namespace weir::sim {
 namespace {
@@ -80,7 +81,7 @@ void Publisher::submit(SimNode& node) {
   };
   broker::WriteRequest write =
       request_->claim ? broker::WriteRequest(*request_->claim) : *broker::to_write_request(request_->bytes);
-  node.node().write(std::move(write), call_.timeout_ms(), std::move(done));
+  node.node().write(perhaps_framed(world_, node, std::move(write)), call_.timeout_ms(), std::move(done));
 }
 
 void Publisher::answered(SimNode& node, std::uint64_t number, const Attempt& attempt, const wire::Outcome& outcome) {
@@ -96,6 +97,9 @@ void Publisher::answered(SimNode& node, std::uint64_t number, const Attempt& att
   });
   if (std::holds_alternative<wire::Refused>(outcome) && !is_unknown(outcome)) { ++attempt.request->refused; }
   world_.checkers->clients.answered(attempt, outcome);
+  if (const auto* published = std::get_if<wire::Published>(&outcome); published != nullptr && node.running()) {
+    world_.checkers->clients.read_back(node, *published);
+  }
   call_.end();
   decide(outcome);
   // A client may send its next request from inside the callback.

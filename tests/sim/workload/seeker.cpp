@@ -65,6 +65,7 @@ void Seeker::start() {
     SimNode& node = *world_.nodes[dice_.below(world_.nodes.size())];
     if (node.ready() && !model().events().empty()) {
       node.later(0, [this, &node, kind = dice_.below(10)] {
+        if (kind == 3) { declare_group(node); }
         kind < 1 ? start_group(node) : kind < 3 ? ask_lags(node) : seek(node);
       });
     }
@@ -228,6 +229,55 @@ void Seeker::check_group_start(std::uint64_t time_ms, Position committed) {
                                            " passes over position " + std::to_string(event.position));
     }
   }
+}
+
+void Seeker::declare_group(SimNode& node) {
+  const auto& state = node.node().state();
+  if (state.level() < wire::Level::declarations) { return; }
+  // A group that has gone far can gain hardly any topic, so new ones follow.
+  const std::string name = among_ == Among::ending_topics ? "zone-ending-" : "zone-";
+  wire::GroupChange change{.group = name + std::to_string(model().events().size() / 2048),
+                           .patterns = draw_patterns(),
+                           .start = wire::GroupStart::earliest,
+                           .start_if_new = true};
+  const broker::Group* const found = state.groups().find(change.group);
+  const broker::Group known = found == nullptr ? broker::Group{} : *found;
+  const broker::Selector before = broker::selector_of(known.patterns);
+  change.planned_for = broker::patterns_digest(known.patterns);
+  change.clear_to = Position{model().events().size()};
+  for (const ModelEvent* const event : matching(model(), broker::selector_of(change.patterns), 0)) {
+    if (event->removed_by || before.matches(event->topic)) { continue; }
+    change.clear_to = Position{event->position - 1};
+    break;
+  }
+  world_.timeline.after(
+      dice_.between(0, 200) * kMillisecond, [this, &node, change, before, was_at = known.committed()] {
+        if (retired_ || !node.ready()) { return; }
+        node.later(0, [this, &node, change, before, was_at] { write_declaration(node, change, before, was_at); });
+      });
+}
+
+void Seeker::write_declaration(SimNode& node, const wire::GroupChange& change, const broker::Selector& before,
+                               Position was_at) {
+  // The group only ever moves forward, and sometimes not beyond what the plan has seen.
+  const Position last = node.node().state().last_position();
+  const wire::GroupChange commit{.group = change.group,
+                                 .action = wire::GroupAction::commit,
+                                 .to = std::min(last, change.clear_to + dice_.below(3))};
+  node.node().write(commit, 2'000, [](const wire::Outcome& /*outcome*/) {});
+  node.node().write(change, 2'000, [this, patterns = change.patterns, before, was_at](const wire::Outcome& outcome) {
+    const auto* const changed = std::get_if<wire::GroupChanged>(&outcome);
+    if (changed == nullptr || changed->what == wire::GroupWhat::created) { return; }
+    ++world_.history.coverage.group_declarations;
+    check_soon([this, patterns, before, was_at, committed = changed->committed] {
+      if (committed < was_at) { return world_.checkers->verdict.fail("a declaration moves its group back"); }
+      for (const ModelEvent* const event : matching(model(), broker::selector_of(patterns), 0)) {
+        if (event->position > committed.value || event->removed_by || before.matches(event->topic)) { continue; }
+        return world_.checkers->verdict.fail("a group gains a topic behind position " +
+                                             std::to_string(event->position));
+      }
+    });
+  });
 }
 
 void Seeker::ask_lags(SimNode& node) {

@@ -1,7 +1,7 @@
 // A client that goes back in history: it starts to read at an offset, a time, a cursor or the last few events, reads
-// backward, starts a group at a time, and asks for the lags of groups. It checks the responses against the model. A
-// node's state moves on while it answers, so whatever held at some moment between request and response is right. One
-// thread.
+// backward, starts a group at a time, declares one again, and asks for the lags of groups. It checks the responses
+// against the model. A node's state moves on while it answers, so whatever held at some moment between request and
+// response is right. One thread.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +50,10 @@ class Seeker {
   void check_last(const Seek& seek, std::uint64_t first, raft::Index ended_at);
   void start_group(SimNode& node);
   void check_group_start(std::uint64_t time_ms, Position committed);
+  /// Plans other topics for a group as a PUT does, and lets the group move on before the change is written.
+  void declare_group(SimNode& node);
+  void write_declaration(SimNode& node, const wire::GroupChange& change, const broker::Selector& before,
+                         Position was_at);
   void ask_lags(SimNode& node);
   void check_lag(const broker::GroupInfo& group, raft::Index begun_at, raft::Index ended_at);
   [[nodiscard]] const Model& model() const;

@@ -28,6 +28,7 @@ void TopicAdmin::start() {
 }
 
 wire::TopicChange TopicAdmin::draw_change() {
+  if (!conditional_.empty() && dice_.chance(1, 8)) { return conditional_[dice_.below(conditional_.size())]; }
   wire::TopicChange change{.topic = kTopics[dice_.below(kTopics.size())], .action = {}, .settings = {}};
   change.action = dice_.chance(removals_of_ten_, 10) ? wire::TopicAction::remove : wire::TopicAction::put;
   if (change.action == wire::TopicAction::put) {
@@ -41,6 +42,13 @@ wire::TopicChange TopicAdmin::draw_change() {
     if (world_.checkers->model.level() >= wire::Level::guarded_omissions) {
       change.omitted = draw_omitted(change.settings);
     }
+  }
+  if (dice_.chance(1, 5) && world_.checkers->model.level() >= wire::Level::topic_conditions) {
+    change.must_exist = change.action == wire::TopicAction::put && dice_.chance(1, 2);
+    if (!change.must_exist) {
+      change.expected = wire::ExpectedEnd{.next = Offset{world_.checkers->model.next_offset(change.topic)}};
+    }
+    conditional_.push_back(change);
   }
   return change;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "tests/sim/dice.hpp"
 #include "tests/sim/world.hpp"
@@ -25,9 +26,10 @@ class TopicAdmin {
   World& world_;
   Dice dice_;
   std::uint32_t pause_max_ms_;
-  std::uint32_t limits_of_ten_;    ///< how many of ten limits are the topic's own
-  std::uint32_t removals_of_ten_;  ///< how many of ten changes remove the topic
-  std::uint64_t early_window_ms_;  ///< the only window below Level::packs
+  std::uint32_t limits_of_ten_;                 ///< how many of ten limits are the topic's own
+  std::uint32_t removals_of_ten_;               ///< how many of ten changes remove the topic
+  std::uint64_t early_window_ms_;               ///< the only window below Level::packs
+  std::vector<wire::TopicChange> conditional_;  ///< they are retried at random later times
 };
 
 }  // namespace weir::sim
