@@ -58,7 +58,7 @@ LAYERS = {
     "broker/core/state/": "apply/ query/ entries/log_time tables/ saving/ entries/",
     "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ kafka_queries"
     " gateway,certificates write/ failure,limits",
-    "broker/http/": "server,session,admission,request_audit,route_table,router documents/ websocket/ routes/"
+    "broker/http/": "server,session,admission,call_once,request_audit,route_table,router documents/ websocket/ routes/"
     " connection/ api/ message/ text/",
     "broker/kafka/": "server,api_table apis/ connection,newest_connections records/ protocol/",
 }

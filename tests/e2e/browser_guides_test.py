@@ -286,7 +286,12 @@ class Chat(Guide):
         self.assertEqual(self.text_of("[role=alert]"), "")
         self.wait_for_held_keys(self.brokers[1:], 2)
         self.picture("chat-history")
+        moderation = re.search(r".* event rm chat/messages .*", (self.folder / "example.log").read_text())[0]
+        subprocess.run(moderation, shell=True, check=True, capture_output=True, env=self.env)
+        bobs_is_gone = "![...document.querySelectorAll('section b')].some((author) => author.textContent === 'bob')"
+        self.wait_for(bobs_is_gone)
         self.browser.close_tab(bobs_tab)
+        self.wait_for(bobs_is_gone)
         self.browser.wait_for_text("#online", "^Online: bob$")
         self.browser.wait_for_text("#new", "ann I have read it all.$")
         self.assertEqual(self.text_of("[role=alert]"), "")

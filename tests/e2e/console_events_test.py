@@ -87,6 +87,126 @@ class Console(CommandCase):
             self.assertLessEqual(self.browser.run("return document.documentElement.scrollWidth"), size[0])
             self.picture(f"topics-{name}")
 
+    def type_keys(self, *keys):
+        codes = {"Tab": "\ue004", "Enter": "\ue007", "Escape": "\ue00c", "Down": "\ue015"}
+        actions = [{"type": kind, "value": codes[key]} for key in keys for kind in ("keyDown", "keyUp")]
+        keyboard = {"type": "key", "id": "keyboard", "actions": actions}
+        self.browser.ask("POST", f"{self.browser.session}/actions", {"actions": [keyboard]})
+
+    def has_focus(self, selector):
+        script = "return document.activeElement.matches(arguments[0])"
+        wait_until(lambda: self.browser.run(script, selector), 30, f"the focus on {selector}", every_s=0.05)
+
+    def test_the_keyboard_skips_to_the_view_and_passes_the_events_with_one_tab(self):
+        self.open("cluster")
+        self.browser.wait_for_text("nav [aria-current]", "^Cluster$")
+        self.type_keys("Tab", "Enter")
+        self.has_focus("main")
+        self.assertEqual(self.browser.run("return location.hash"), "#cluster")
+        self.store({"data": n} for n in range(3))
+        self.open(f"topics/{self.topic}")
+        self.browser.wait_for_text(".read", "^3 read")
+        self.browser.run("document.querySelector('.tail .scrolls').focus()")
+        self.type_keys("Down", "Down", "Enter")
+        self.browser.wait_for_text("dialog h2", f"^{self.topic} 1$")
+        self.type_keys("Escape")
+        self.has_focus("#events tr:nth-child(2) button")
+        self.type_keys("Tab")
+        self.has_focus(".publish [name=topic]")
+
+    def test_a_button_is_disabled_until_its_response_and_keeps_the_focus_when_it_is_redrawn(self):
+        self.open("cluster")
+        script = """import("./draw.js").then(async ({html, put}) => {
+            const list = document.querySelector("main").appendChild(html("div"));
+            let [respond, calls] = [() => {}, 0];
+            const onclick = () => new Promise((done) => ([respond, calls] = [done, calls + 1]));
+            const draw = () => put(list, html("button", {"data-key": "row", onclick}));
+            const state = () => [list.firstChild.disabled, list.firstChild === document.activeElement];
+            draw();
+            list.firstChild.focus();
+            draw();
+            const seen = [state()];
+            list.firstChild.click();
+            draw();
+            list.firstChild.click();
+            seen.push(state());
+            respond();
+            await new Promise((done) => setTimeout(done));
+            return [...seen, state(), calls];
+        })"""
+        self.assertEqual(self.browser.evaluate(script), [[False, True], [True, False], [False, True], 1])
+
+    def test_on_a_phone_a_new_event_arrives_on_the_screen_and_buttons_are_large(self):
+        self.browser.look(*SIZES["phone"])
+        self.store({"data": n} for n in range(20))
+        self.open(f"topics/{self.topic}")
+        self.browser.wait_for_text(".read", "^20 read")
+        is_seen = """const {top, bottom} = document.querySelector("#events tr").getBoundingClientRect();
+            return top >= 0 && bottom <= innerHeight"""
+        self.assertTrue(self.browser.run(is_seen))
+        self.browser.run("scrollTo(0, document.body.scrollHeight)")
+        self.browser.fill(".publish [name=data]", "20")
+        self.browser.press(".publish button", "Publish")
+        self.browser.wait_for_text(".read", "^21 read")
+        wait_until(lambda: self.browser.run(is_seen), 30, "the new event on the screen")
+        heights = "return [...document.querySelectorAll('button')].map((one) => one.offsetHeight).filter(Boolean)"
+        self.assertGreaterEqual(min(self.browser.run(heights)), 40)
+
+    def test_the_card_of_the_bucket_says_what_a_restore_would_lose_and_what_is_wrong(self):
+        self.open("cluster")
+        self.browser.wait_for_text(".members", "n1 leader")
+        self.assertTrue(self.browser.run("return document.querySelector('[aria-label=Bucket]').hidden"))
+        well = {"read_only": False, "down": False, "trouble": None, "bad_packs": [], "cache_bytes": 0}
+        well |= {"waiting_packs": 0, "waiting_bytes": 0, "evicted_packs": 2, "evicted_bytes": 2048}
+        for bucket, words in [
+            ({"safe_index": 1200, "safe_age_ms": 0}, "entry 1,200, the latest.* works .* 2 KiB in 2 packs nothing$"),
+            ({"safe_index": 7, "safe_age_ms": 90_000}, "entry 7, and lose the last 1 min"),
+            ({"safe_index": 0, "read_only": True}, "cannot be restored from the bucket yet.* read-only"),
+            ({"down": True, "bad_packs": [3, 5], "trouble": "<b>403"}, "No member .* down: .* packs 3 and 5 <b>403"),
+        ]:
+            add = f"(cluster) => ((cluster.members[0].bucket = {json.dumps(well | bucket)}), Response.json(cluster))"
+            self.browser.run(REWRITE % f"(real) => real.json().then({add})", "/v1/cluster")
+            self.browser.wait_for_text("[aria-label=Bucket]", words)
+
+    def test_the_card_of_a_kafka_group_shows_its_largest_lags_and_counts_the_rest(self):
+        self.open("groups")
+        script = """import("./cards/kafka.js").then(({kafkaCard}) => {
+            const card = kafkaCard("g");
+            const many = (length, each) => Array.from({length}, (_, n) => each(n));
+            card.draw({
+                members: many(12, (n) => ({client_id: "<i>" + n, client_host: "h"})),
+                offsets: many(101, (n) => ({topic: "t", partition: n, offset: 1000, lag: n})),
+                uncommitted: [{topic: "new", partition: 0, lag: 5000}],
+            });
+            const rows = [...card.element.querySelectorAll("tbody tr")];
+            const cells = rows.map((row) => [...row.cells].map((cell) => cell.textContent).join(" "));
+            return [card.element.querySelector(".note").textContent, cells.length, cells[0], cells[1], cells.at(-1)];
+        })"""
+        note, *rows = self.browser.evaluate(script)
+        self.assertRegex(note, r"^12 members: <i>0 at h, .* 2 more\. The 100 largest lags of 102\.")
+        self.assertEqual(rows, [100, "new 0 none 5,000", "t 100 1,000 100", "t 2 1,000 2"])
+
+    def test_the_filters_of_other_views_are_in_the_address(self):
+        self.open("clients")
+        self.browser.fill("[name=principal]", "jwt:a&b")
+        self.open(self.browser.run("return location.hash.slice(1)"))
+        self.browser.wait_for_text("[aria-label=Connections]", "These are 0 of 0")
+        self.assertEqual(self.browser.run("return document.querySelector('[name=principal]').value"), "jwt:a&b")
+        self.open("timeline")
+        self.browser.press("[aria-label=Length] button", "1 min")
+        self.open(wait_until(lambda: self.browser.run("return /timeline.+/.exec(location.hash)?.[0]"), 30, "a query"))
+        self.browser.wait_for_text("[aria-label=Length] [aria-pressed=true]", "^1 min$")
+
+    def test_a_seek_takes_an_offset_as_the_console_writes_it(self):
+        self.publish(range(1002))
+        self.create()
+        self.open(f"groups/{self.group}")
+        self.browser.fill("[name=to]", "1,000")
+        self.browser.press("main button", "Seek")
+        self.browser.press("dialog button", "Move")
+        self.browser.wait_for_text(".seek-form .answer", "^Moved")
+        self.assertEqual([event["data"] for event in self.claim()["events"]], [1000, 1001])
+
     def test_an_id_is_found_without_its_source(self):
         self.store({"id": f"m-{n}", "source": f"jwt:user-{n}", "data": n} for n in range(1200))
         for view in (self.topic, "**"):
@@ -109,7 +229,7 @@ class Console(CommandCase):
         self.browser.wait_for_text("#events .found", "wanted$")
         self.find("Find by id", "second")
         self.browser.wait_for_text(".tail .bad", "not among the latest 20,000 events. .* enter its source")
-        self.find("Find by source of the id", "/gone")
+        self.find("Find by source", "/gone")
         self.browser.wait_for_text("#events .found", "second /gone")
 
     def test_from_takes_times_as_they_are_shown(self):

@@ -141,7 +141,7 @@ class Groups(unittest.TestCase):
         for reason, question, button, outcome in [
             ("", "2 dead letters", "Cancel", "^$"),
             ("l & m", "1 dead letter", "Replay", r"^Replayed 1 event\.$"),
-            ("", "2 dead letters", "Replay", r"^Replayed 1 event\. Skipped 1, "),
+            ("", "1 dead letter", "Replay", r"^Replayed 1 event\. Skipped 1, "),
         ]:
             self.browser.fill("[name=reason]", reason)
             self.browser.press("main button", "Replay")
@@ -149,6 +149,8 @@ class Groups(unittest.TestCase):
             self.browser.press("dialog button", button)
             self.browser.wait_for_text("dialog", "^$")
             self.browser.wait_for_text(".replay-form .answer", outcome)
+        self.browser.press("main button", "Replay")
+        self.browser.wait_for_text(".replay-form .answer", "^All dead letters that match were replayed before")
         claim = self.send("POST", "/v1/groups/mailer/claim")
         self.assertEqual([event["data"] for event in claim["events"]], ["full & more", "unknown"])
 

@@ -89,7 +89,7 @@ class Finding(CommandCase):
         self.find("Find by key", "k 7")
         self.shows(97, 7, 10)
         self.browser.fill("[aria-label='Find by key']", "")
-        self.browser.fill("[aria-label='Find by source of the id']", "/shop")
+        self.browser.fill("[aria-label='Find by source']", "/shop")
         for number in range(40, 46):
             self.find("Find by id", f"a+{number}&")
             self.browser.wait_for_text("#events .found .value", f"^{number}$")
@@ -115,6 +115,86 @@ class Finding(CommandCase):
         self.browser.wait_for_text(".tail .read", "^0 read")
         self.store([{"key": "k 2", "headers": {"status": "new"}, "data": 400}])
         self.shows(400, 400)
+
+    def test_a_search_and_its_open_event_outlast_a_reload_and_come_back_with_back(self):
+        self.store({"key": f"k&{n % 2}", "source": f"/s{n % 3}", "data": n} for n in range(420))
+        self.open(f"topics/{self.topic}")
+        self.browser.fill("[aria-label='Find by source']", "/s0")
+        self.find("Find by key", "k&0")
+        self.shows(414, 300, 6)
+        self.browser.press(".seek button", "Older")
+        self.shows(294, 0, 6)
+        self.browser.press("#events .data", "288")
+        self.browser.wait_for_text("dialog h2", f"^{self.topic} 288$")
+        self.browser.command("Page.reload")
+        self.browser.wait_for_text("dialog h2", f"^{self.topic} 288$")
+        self.shows(294, 0, 6)
+        self.browser.run("history.back()")
+        self.browser.wait_for_text("dialog", "^$")
+        self.browser.run("history.back()")
+        self.shows(414, 300, 6)
+        self.browser.fill("[aria-label='Find by key']", "k&1")
+        self.browser.press(".seek button", "Older")
+        self.shows(297, 3, 6)
+        self.find("Find by key", "none")
+        self.browser.wait_for_text(".tail [role=status]", "^No event with this key and source")
+        self.open("topics/100%")
+        self.browser.wait_for_text("[aria-label=Events] h2", "^100%$")
+
+    def test_an_id_shows_all_its_events_whatever_was_shown_before(self):
+        self.ask(201, "PUT", f"/v1/topics/{self.topic}", {"partitions": 3})
+        self.store({"id": "x" if n % 30 == 0 else str(n), "source": f"/s{n}", "data": n} for n in range(61))
+        self.store([{"id": "gone", "to_partition": 0, "data": -1}])
+        place = self.ask(200, "GET", f"/v1/ids/{self.topic}", id="gone")["offset"]
+        self.ask(200, "DELETE", f"/v1/events/{self.topic}", partition=0, offset=place)
+        self.open(f"topics/{self.topic}")
+        self.find("Find by id", "x")
+        self.browser.wait_for_text(".tail [role=status]", "^3 events with this id")
+        self.assertEqual(sorted(self.browser.run(SHOWN)), [0, 30, 60])
+        self.find("Find by id", "gone")
+        self.browser.wait_for_text(".tail [role=status]", "with this id, at offset .* was removed")
+        self.browser.fill("[aria-label='Find by id']", "")
+        self.find("From", "1:0")
+        self.browser.wait_for_text(".tail [role=status]", "Only partition 1 is shown")
+
+    def test_what_a_filter_selects_is_removed_with_its_copies(self):
+        self.store({"source": ("ann", "bob")[n % 2], "data": n} for n in range(6))
+        self.create(max_deliveries=1, dead_letter=f"{self.topic}-dead")
+        for _ in range(2):
+            self.nack(self.claim(max=1), delay="1ms")
+        wait_until(lambda: self.broker.client.pull(f"{self.topic}-dead").status == 200, 30, "the dead letter")
+        self.open(f"topics/{self.topic}")
+        self.find("Find by source", "ann")
+        self.shows(4, 0, 2)
+        self.browser.press(".seek button", "Remove matches")
+        self.browser.wait_for_text("dialog", r"^Remove 3 events and 1 copy\?.* source “ann”")
+        self.browser.press("dialog button", "Remove")
+        self.browser.wait_for_text(".removal", r"^Removed 3 events and 1 copy\.$")
+        self.shows(0, 1)
+        self.assertEqual([event["data"] for event in self.broker.client.events(self.topic)], [1, 3, 5])
+        self.assertEqual(self.broker.client.events(f"{self.topic}-dead"), [])
+
+    def test_an_event_that_another_client_removes_leaves_a_stream_and_a_page(self):
+        self.publish(range(4))
+        for query, newest in (("", 3), ("?from=2", 2)):
+            self.open(f"topics/{self.topic}{query}")
+            self.shows(newest, 0)
+            self.browser.press("#events .data", str(newest))
+            self.ask(200, "DELETE", f"/v1/events/{self.topic}", offset=newest)
+            self.shows(newest - 1, 0)
+            self.browser.wait_for_text("dialog", "^$")
+
+    def test_publish_twice_stores_once_and_only_in_the_topic_that_is_named(self):
+        self.open(f"topics/{self.topic}")
+        for data, outcome in (("1", "^Stored as .* 0,"), (None, "^Known"), ("2", "^Stored as .* 1,")):
+            if data:
+                self.browser.fill(".publish [name=data]", data)
+            self.browser.press(".publish button", "Publish")
+            self.browser.wait_for_text(".answer.good", outcome)
+        self.browser.fill(".publish [name=topic]", f"a/../{self.topic}")
+        self.browser.press(".publish button", "Publish")
+        self.browser.wait_for_text(".answer.bad", "^Not stored: A topic has no level")
+        self.assertEqual(len(self.stored()), 2)
 
     def remove(self, offset, answer="Remove"):
         row = (
@@ -165,10 +245,11 @@ class Finding(CommandCase):
             let pages = 0;
             const request = async () => {
                 if (++pages === 3) search.stop();
-                return {text: JSON.stringify({events: [], cursor: "e.1", up_to_date: pages === 100})};
+                const page = {events: [], cursor: "e.1", up_to_date: pages === 100};
+                return {text: JSON.stringify(page), headers: new Headers()};
             };
-            const search = new Search({request}, ["a"], {keys: ["rare"], headers: []});
-            await search.newer();
+            const search = new Search({request}, ["a"], {key: ["rare"]});
+            await search.turn("earliest");
             return pages;
         })"""
         self.assertEqual(self.browser.evaluate(script), 3)

@@ -88,6 +88,43 @@ class CompactedTopic(unittest.TestCase):
         self.assertEqual(browser.complaints(), [])
 
 
+class Faults(unittest.TestCase):
+    def test_a_drained_node_a_killed_leader_and_the_last_member(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+        cluster, browser = self.enterContext(Cluster(3)), self.enterContext(Browser(folder))
+        leader = cluster.wait_for_leader()
+        drained, other = cluster.others(leader)
+        publish_some(leader)
+        drained.client.request("POST", "/v1/cluster/drain")
+        for broker in (drained, leader):
+            browser.open(page_of(broker) + "#cluster")
+            browser.wait_for_text("#state", f"{drained.name} is out of service")
+            self.assertNotIn("not healthy", browser.wait_for_text("body", f"{drained.name} follower out of service"))
+            offered = browser.run("return [...document.querySelectorAll('.members button')].map((b) => b.dataset.key)")
+            self.assertEqual(offered, [f"lead {other.name}"])
+        drained.client.request("DELETE", "/v1/cluster/drain")
+
+        browser.press("nav a", "Timeline")
+        browser.wait_for_text(".steps", f"{leader.name} leads term")
+        leader.kill()
+        term = cluster.wait_for_leader([drained, other]).status()["term"]
+        failed = "return performance.getEntriesByType('resource').filter((one) => one.name.includes('/raft/watch'))"
+        browser.run("performance.clearResourceTimings()")
+        wait_until(lambda: len(browser.run(failed)) >= 2, 60, "retries of the watch", every_s=0.2)
+        leader.start()
+        browser.wait_for_text(".steps", f"is elected for term {term} ")
+
+        cluster.wait_for_leader()
+        for broker in (drained, other):
+            broker.kill()
+        browser.run("location.hash = 'topics/orders/new'")
+        browser.wait_for_text("#stale", f"^Stale: {leader.name} may lack")
+        browser.wait_for_text(".read", "^12 read")
+        browser.press("nav a", "Groups")
+        browser.wait_for_text("table.groups", "billing")
+        browser.wait_for_text("#stale", "^Stale")
+
+
 class Console(unittest.TestCase):
     @classmethod
     def setUpClass(cls):

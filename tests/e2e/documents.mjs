@@ -36,8 +36,10 @@ const COMPANIONS = {
   batch: { ...NEXT, ...MARKS },
   group_commit: NEXT,
   group_claim: { order: ["topic"], lanes: ["topic", "order"] },
-  publish: { ...EXPECT, ...MARKS },
+  publish: { ...EXPECT, ...MARKS, "Weir-Ttl": ["key"] },
   key_delete: EXPECT,
+  read: { removals: ["follow"] },
+  read_several: { removals: ["follow"] },
   events_remove: { partition: ["offset"], after: ["key"], dry_run: ["key"], timeout: ["key"] },
 };
 // A batch takes `next` only with a commit.
@@ -70,8 +72,11 @@ const REFUSED = {
   "topic_remove If-Match": 404,
   "topic_remove timeout": 404,
   "topic_remove dry_run": 404,
+  "topic_remove Weir-Call-Id": 404,
   "group_remove timeout": 404,
+  "group_remove Weir-Call-Id": 404,
   "revocation_lift timeout": 404,
+  "revocation_lift Weir-Call-Id": 404,
   events_remove: 400,
   connection_close: 404,
   group_renew: 409,
@@ -192,7 +197,7 @@ class Examples {
     for (const parameter of operation.parameters.filter((one) => !isAlwaysSent(one))) {
       const names = COMPANIONS[operation.operationId]?.[parameter.name] ?? [];
       const companions = names.map((name) => operation.parameters.find((one) => one.name === name));
-      const accept = parameter.name === "follow" ? "application/x-ndjson" : undefined;
+      const accept = [parameter.name, ...names].includes("follow") ? "application/x-ndjson" : undefined;
       await this.run(operation, [...companions, parameter], undefined, accept);
     }
     if (operation.operationId.startsWith("read")) {

@@ -78,6 +78,19 @@ class Pipeline(unittest.TestCase):
         self.assertEqual([event["data"] for event in done], steps)
         self.assertEqual({event["topic"].split("/")[0] for event in client.get("/v1/events/**").lines()}, {"pipeline"})
 
+    def test_a_group_with_one_lane_has_one_active_worker(self) -> None:
+        client = self.broker.client
+        self.output_of(*blocks(PAGE, "One active worker"))
+        for key in "ab":
+            client.publish("pipeline/orders", key, key=key)
+        first = client.request("POST", "/v1/groups/ledger/claim?max=1&lease=1h").json()
+        self.assertEqual(client.request("POST", "/v1/groups/ledger/claim").status, 204)
+        client.request("POST", f"/v1/groups/ledger/nack?lease={first['lease']}")
+        second = client.request("POST", "/v1/groups/ledger/claim?wait=30s").json()
+        self.assertEqual([event["data"] for event in second["events"]], ["a"])
+        late = client.request("POST", f"/v1/groups/ledger/commit?lease={first['lease']}&cursor={first['cursor']}")
+        self.assertEqual(late.status, 409)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

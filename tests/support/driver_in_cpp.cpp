@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <boost/json.hpp>
+#include <deque>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -57,9 +58,19 @@ Order order_of(const json::object& command) {
   return name == "key" ? Order::key : Order::topic;
 }
 
+std::uint32_t partition_of(const json::object& command) {
+  return static_cast<std::uint32_t>(number_of(command, "partition").value_or(0));
+}
+
+std::string key_of(const json::object& command) {
+  return text_of(command, "key") + values::decode_base64(text_of(command, "key_bytes")).value();
+}
+
 EventFilter filter_of(const json::object& command) {
   EventFilter filter;
   if (command.contains("keys")) { filter.keys = json::value_to<std::vector<std::string>>(command.at("keys")); }
+  if (command.contains("sources")) { filter.sources = json::value_to<std::vector<std::string>>(command.at("sources")); }
+  if (command.contains("key") || command.contains("key_bytes")) { filter.keys.push_back(key_of(command)); }
   if (const json::value* headers = command.if_contains("headers")) {
     for (const auto& header : headers->as_object()) {
       for (const json::value& value : header.value().as_array()) {
@@ -89,6 +100,7 @@ OutgoingEvent event_of(const json::object& object) {
   event.source = text_of(object, "source");
   event.deliver_at = text_of(object, "deliver_at");
   event.created = text_of(object, "created");
+  if (object.contains("key_bytes")) { event.key_bytes = key_of(object); }
   event.tombstone = object.contains("tombstone");
   event.last = object.contains("last");
   event.replace = object.contains("replace");
@@ -139,7 +151,14 @@ class Commands {
                                                    {"publish_in_child", &Commands::publish_in_child},
                                                    {"queue", &Commands::queue},
                                                    {"empty_batch", &Commands::empty_batch},
+                                                   {"publish_expecting", &Commands::expecting},
+                                                   {"copy", &Commands::copy},
+                                                   {"together", &Commands::together},
                                                    {"cancel", &Commands::cancel},
+                                                   {"find_id", &Commands::find},
+                                                   {"claim_id", &Commands::lock},
+                                                   {"release_id", &Commands::unlock},
+                                                   {"remove_group", &Commands::dissolve},
                                                    {"get_key", &Commands::latest},
                                                    {"get", &Commands::get},
                                                    {"page", &Commands::page},
@@ -151,6 +170,7 @@ class Commands {
                                                    {"delete_key", &Commands::tombstone},
                                                    {"remove", &Commands::remove},
                                                    {"create_group", &Commands::create},
+                                                   {"set_topics", &Commands::set_topics},
                                                    {"set_order", &Commands::set_order},
                                                    {"set_dead_letters", &Commands::set_dead_letters},
                                                    {"seek", &Commands::seek},
@@ -184,7 +204,7 @@ class Commands {
     }
     callback_count_ = 0;
     subscription_.reset();
-    removed_.clear();
+    told_.clear();
     claims_.clear();
     client_.emplace(std::move(options));
     publisher_.emplace(client_->options());
@@ -292,6 +312,49 @@ class Commands {
     return {{"count", published->results.size()}};
   }
 
+  json::object expecting(const json::object& command) {
+    return done(client_.value().publish_expecting(text_of(command, "topic"), event_of(command),
+                                                  number_of(command, "next").value(), partition_of(command)));
+  }
+
+  json::object copy(const json::object& command) {
+    const auto found = client::read(client_.value(), text_of(command, "topic"), {.payload = Payload::exact});
+    if (!found) { return failed(found.error()); }
+    std::vector<OutgoingEvent> copies;
+    for (const ReceivedEvent& event : found->events) { copies.emplace_back(copy_of(event)).last = false; }
+    return done(client_->publish_batch(text_of(command, "to"), copies));
+  }
+
+  json::object together(const json::object& command) {
+    for (const json::value& call : command.at("calls").as_array()) {
+      json::object one = call.as_object();
+      one["topic"] = command.at("topic");
+      if (json::object result = run(one); result.contains("error")) { return result; }
+    }
+    return {};
+  }
+
+  json::object find(const json::object& command) {
+    const auto found = find_id(client_.value(), text_of(command, "topic"), text_of(command, "id"));
+    if (found) { return {{"state", found->id.state}}; }
+    const auto& problem = found.error().problem;
+    return problem && problem->name() == "not-found" ? json::object{{"absent", true}} : failed(found.error());
+  }
+
+  json::object lock(const json::object& command) {
+    const std::string owner = text_of(command, "owner");
+    const auto claimed = claim_id(client_.value(), text_of(command, "topic"), text_of(command, "id"),
+                                  {.owner = owner, .lease = span_of(command, "lease_ms", 0)});
+    return claimed ? json::object{{"own", claimed->id.owner == owner}} : failed(claimed.error());
+  }
+
+  json::object unlock(const json::object& command) {
+    return done(
+        release_id(client_.value(), text_of(command, "topic"), text_of(command, "id"), text_of(command, "owner")));
+  }
+
+  json::object dissolve(const json::object& /*command*/) { return done(remove_group(client_.value(), group_)); }
+
   json::object cancel(const json::object& command) {
     const auto cancelled = cancel_event(client_.value(), text_of(command, "topic"), text_of(command, "id"));
     if (!cancelled) { return failed(cancelled.error()); }
@@ -299,8 +362,10 @@ class Commands {
   }
 
   json::object latest(const json::object& command) {
-    const auto event = get_key(client_.value(), text_of(command, "topic"), text_of(command, "key"),
-                               {.linearizable = command.contains("linear"), .payload = Payload::exact});
+    const auto event = get_key(client_.value(), text_of(command, "topic"), key_of(command),
+                               {.linearizable = command.contains("linear"),
+                                .payload = Payload::exact,
+                                .accepts_stale = command.contains("stale")});
     if (!event) {
       const auto& problem = event.error().problem;
       const bool is_absent = problem && problem->name() == "not-found" && problem->reason.empty();
@@ -308,24 +373,26 @@ class Commands {
     }
     std::string bytes;
     values::append_base64(bytes, event->data);
-    return {{"bytes", bytes}, {"topic", event->topic}, {"offset", event->offset}};
+    return {{"bytes", bytes}, {"topic", event->topic}, {"offset", event->offset}, {"stale", event->is_stale}};
   }
 
   json::object tombstone(const json::object& command) {
-    const auto stored =
-        delete_key(client_.value(), text_of(command, "topic"), text_of(command, "key"), text_of(command, "id"));
+    const auto stored = delete_key(client_.value(), text_of(command, "topic"), key_of(command), text_of(command, "id"));
     if (!stored) { return failed(stored.error()); }
     return {{"offset", stored->offset}, {"duplicate", stored->duplicate}};
   }
 
   json::object remove(const json::object& command) {
-    RemoveEventsOptions options{
-        .offset = number_of(command, "offset"), .key = text_of(command, "key"), .dry_run = command.contains("dry_run")};
-    if (const auto partition = number_of(command, "partition")) {
-      options.partition = static_cast<std::uint32_t>(*partition);
-    }
-    const auto count = remove_events(client_.value(), text_of(command, "topic"), options);
-    return count ? json::object{{"count", *count}} : failed(count.error());
+    RemoveEventsOptions options{.offset = number_of(command, "offset"),
+                                .dry_run = command.contains("dry_run"),
+                                .filter = filter_of(command),
+                                .keep_current = command.contains("keep_current")};
+    if (command.contains("partition")) { options.partition = partition_of(command); }
+    const auto removed = remove_events(client_.value(), text_of(command, "topic"), options);
+    if (!removed) { return failed(removed.error()); }
+    json::array current;
+    for (const RemovedEvents::Key& row : removed->current) { current.emplace_back(row.key); }
+    return {{"count", removed->events}, {"copies", removed->copies}, {"current", current}};
   }
 
   json::object get(const json::object& command) {
@@ -344,8 +411,17 @@ class Commands {
 
   json::object read(const json::object& command) {
     if (command.contains("as_page")) {
-      const auto found = client::read(client_.value(), text_of(command, "topic"), {.filter = filter_of(command)});
-      return found ? summary_of(found->events) : failed(found.error());
+      const auto found = client::read(client_.value(), text_of(command, "topic"),
+                                      {.from = text_of(command, "from"),
+                                       .filter = filter_of(command),
+                                       .until = text_of(command, "until"),
+                                       .max_bytes = number_of(command, "max_bytes").value_or(0),
+                                       .wait = span_of(command, "wait_ms", 0),
+                                       .accepts_stale = command.contains("stale")});
+      if (!found) { return failed(found.error()); }
+      json::object result = summary_of(found->events);
+      result["stale"] = found->is_stale;
+      return result;
     }
     SubscribeOptions wanted{.pattern = text_of(command, "topic"),
                             .from = text_of(command, "do") == "state" ? "state" : "earliest",
@@ -367,11 +443,17 @@ class Commands {
 
   json::object subscribe(const json::object& command) {
     const std::string from = command.contains("from") ? text_of(command, "from") : "earliest";
-    subscription_.emplace(client_.value().options(),
-                          SubscribeOptions{.pattern = text_of(command, "topic"),
-                                           .from = from,
-                                           .payload = Payload::exact,
-                                           .on_removed = [this](const Removed& removed) { removed_ = removed.cause; }});
+    SubscribeOptions wanted{
+        .pattern = text_of(command, "topic"),
+        .from = from,
+        .payload = Payload::exact,
+        .on_removed = [this](const Removed& removed) { told_.push_back(json::object{{"removed", removed.cause}}); }};
+    if (command.contains("removals")) {
+      wanted.on_retracted = [this](const Retracted& retracted) {
+        told_.push_back(json::object{{"retracted", json::value_from(retracted.offsets)}});
+      };
+    }
+    subscription_.emplace(client_.value().options(), std::move(wanted));
     return {};
   }
 
@@ -383,31 +465,42 @@ class Commands {
     return {};
   }
 
+  void tell(const Notice& notice) {
+    if (const auto* event = std::get_if<ReceivedEvent>(&notice)) {
+      std::string bytes;
+      values::append_base64(bytes, event->data);
+      json::array trace;
+      for (const auto& [name, value] : trace_of(*event)) { trace.push_back(json::array{name, value}); }
+      json::object result{{"bytes", bytes}, {"trace", trace}, {"offset", event->offset}, {"last", event->last}};
+      if (event->ttl) { result["ttl_ms"] = event->ttl->count(); }
+      if (event->batch) { result["batch"] = json::array{event->batch->index, event->batch->size}; }
+      told_.push_back(std::move(result));
+    }
+    if (const auto* gap = std::get_if<Gap>(&notice)) { told_.push_back(json::object{{"gap", gap->detail}}); }
+    if (std::holds_alternative<Resumed>(notice)) { told_.push_back(json::object{{"resumed", true}}); }
+  }
+
   json::object next(const json::object& /*command*/) {
-    while (true) {
-      if (!removed_.empty()) { return {{"removed", std::exchange(removed_, {})}}; }
+    while (told_.empty()) {
       if (subscription_.value().is_finished()) { return {{"finished", true}}; }
       const auto notice = subscription_.value().next(std::chrono::milliseconds(100));
       if (!notice) { return failed(notice.error()); }
-      if (!*notice) { continue; }
-      if (const auto* event = std::get_if<ReceivedEvent>(&**notice)) {
-        std::string bytes;
-        values::append_base64(bytes, event->data);
-        json::array trace;
-        for (const auto& [name, value] : trace_of(*event)) { trace.push_back(json::array{name, value}); }
-        json::object result{{"bytes", bytes}, {"trace", trace}, {"offset", event->offset}, {"last", event->last}};
-        if (event->ttl) { result["ttl_ms"] = event->ttl->count(); }
-        if (event->batch) { result["batch"] = json::array{event->batch->index, event->batch->size}; }
-        return result;
-      }
-      if (const auto* gap = std::get_if<Gap>(&**notice)) { return {{"gap", gap->detail}}; }
-      if (std::holds_alternative<Resumed>(**notice)) { return {{"resumed", true}}; }
+      if (*notice) { tell(**notice); }
     }
+    json::object result = std::move(told_.front());
+    told_.pop_front();
+    return result;
   }
 
   json::object create(const json::object& command) {
     return done(create_group(client_.value(), group_, {text_of(command, "topic")}, text_of(command, "from"),
                              order_of(command)));
+  }
+
+  json::object set_topics(const json::object& command) {
+    return done(change_group(client_.value(), group_,
+                             {.patterns = json::value_to<std::vector<std::string>>(command.at("topics")),
+                              .skip = command.contains("skip")}));
   }
 
   json::object set_order(const json::object& command) {
@@ -451,7 +544,8 @@ class Commands {
                                 .lease = span_of(command, "lease_ms", 3'600'000),
                                 .wait = span_of(command, "wait_ms", 0),
                                 .order = order_of(command),
-                                .lanes = number_of(command, "lanes").value_or(0)});
+                                .lanes = number_of(command, "lanes").value_or(0),
+                                .max_bytes = number_of(command, "max_bytes").value_or(0)});
     if (!claimed) { return failed(claimed.error()); }
     if (!*claimed) { return summary_of({}); }
     json::object result = summary_of(claims_.emplace_back(**claimed).events);
@@ -514,7 +608,7 @@ class Commands {
   std::optional<BatchPublisher> publisher_;
   std::optional<Subscription> subscription_;
   std::int64_t callback_count_ = 0;
-  std::string removed_;  // the cause, until `next` has told it
+  std::deque<json::object> told_;  // by the subscription, until `next` has returned it
 };
 
 }  // namespace

@@ -15,10 +15,15 @@ function dataOf({text, bytes, json, unfit, times = 1}) {
   return Buffer.alloc(once.length * times, once);
 }
 
+const bytesOfKey = ({key_bytes: base64}) => base64 && Buffer.from(base64, "base64");
+const keyOf = (command) => bytesOfKey(command) ?? command.key ?? command.keys;
+const filterOf = (command) => ({key: keyOf(command), source: command.sources, headers: command.headers});
+
 function eventOf(event) {
   const {id, key, headers, text, content_type: contentType = text === undefined ? undefined : "text/plain"} = event;
-  const {last, replace, tombstone, ttl_ms: ttl, delay_ms: delay} = event;
-  return {data: dataOf(event), id, key, headers, contentType, last, replace, tombstone, ttl, delay};
+  const {source, last, replace, tombstone, ttl_ms: ttl, delay_ms: delay} = event;
+  const keyBytes = bytesOfKey(event);
+  return {data: dataOf(event), id, source, key, keyBytes, headers, contentType, last, replace, tombstone, ttl, delay};
 }
 
 function summaryOf(events) {
@@ -100,20 +105,46 @@ const commands = {
     return {count: results.length};
   },
 
+  async publish_expecting({next, partition, ...command}) {
+    const {data, ...options} = eventOf(command);
+    await weir.publish(command.topic, data, {...options, expect: {next, partition}});
+  },
+
+  async copy({topic, to}) {
+    await weir.publishAll(to, (await weir.read(topic)).events.map((event) => ({...event, last: false})));
+  },
+
+  async together({topic, calls}) {
+    await Promise.all(calls.map((call) => commands[call.do]({...call, topic})));
+  },
+
+  async find_id({topic, id}) {
+    return (await weir.findId(topic, id)) ?? {absent: true};
+  },
+
+  async claim_id({topic, id, owner, lease_ms: lease}) {
+    return {own: (await weir.claimId(topic, id, {owner, lease})).isOwn};
+  },
+
+  release_id: ({topic, id, owner}) => weir.releaseId(topic, id, owner),
+
   async cancel({topic, id}) {
     return {cancelled: await weir.cancel(topic, id)};
   },
 
-  async get_key({topic, key, linear}) {
-    const event = await weir.getKey(topic, key, {consistency: linear && "linear"});
+  async get_key({topic, linear, stale, ...named}) {
+    const event = await weir.getKey(topic, keyOf(named), {consistency: (linear && "linear") ?? (stale && "stale")});
     if (!event) return {absent: true};
-    return {bytes: Buffer.from(event.text ?? event.data).toString("base64"), topic: event.topic, offset: event.offset};
+    const bytes = Buffer.from(event.text ?? event.data).toString("base64");
+    return {bytes, topic: event.topic, offset: event.offset, stale: event.isStale ?? false};
   },
 
-  delete_key: ({topic, key, id}) => weir.deleteKey(topic, key, {id}),
+  delete_key: ({topic, id, ...named}) => weir.deleteKey(topic, keyOf(named), {id}),
 
-  async remove({topic, offset, partition, key, dry_run: dryRun}) {
-    return {count: await weir.removeEvents(topic, {offset, partition, key, dryRun})};
+  async remove({topic, offset, partition, dry_run: dryRun, keep_current: keepCurrent, ...filter}) {
+    const options = {offset, partition, ...filterOf(filter), dryRun, keepCurrent, report: true};
+    const {removed: count, copies, current} = await weir.removeEvents(topic, options);
+    return {count, copies, current: current.map(({key}) => key)};
   },
 
   async get({path}) {
@@ -121,14 +152,18 @@ const commands = {
     return {lines: typeof body === "string" ? body.trimEnd().split("\n").length : 1};
   },
 
-  async read({topic, from = "earliest", until, keys: key, headers, as_page: isPage}) {
-    if (isPage) return summaryOf((await weir.read(topic, {key, headers})).events);
+  async read({topic, from = "earliest", until, as_page: isPage, max_bytes: maxBytes, wait_ms: wait, stale, ...filter}) {
+    if (isPage) {
+      const options = {from, until, maxBytes, wait, consistency: stale && "stale", ...filterOf(filter)};
+      const {events, isStale = false} = await weir.read(topic, options);
+      return {...summaryOf(events), stale: isStale};
+    }
     const [control, events] = [new AbortController(), []];
     const onNotice = ({kind, detail}) => {
       if (kind === "gap") throw new WeirError("gap", detail);
       if (kind === "caught-up" && until === undefined) control.abort();
     };
-    const options = {from, until, key, headers, onNotice, signal: control.signal};
+    const options = {from, until, ...filterOf(filter), onNotice, signal: control.signal};
     for await (const event of weir.subscribe(topic, options)) events.push(event);
     return summaryOf(events);
   },
@@ -161,15 +196,16 @@ const commands = {
     return {texts: Array.from(table, ({text}) => text)};
   },
 
-  subscribe({topic, from = "earliest"}) {
+  subscribe({topic, from = "earliest", removals}) {
     const control = new AbortController();
     const heard = queue();
-    const onNotice = ({kind, detail, cause}) => {
+    const onNotice = ({kind, detail, cause, offsets}) => {
+      if (kind === "retracted") heard.put({retracted: offsets});
       if (kind === "removed") heard.put({removed: cause});
       if (kind === "gap") heard.put({gap: detail});
       if (kind === "resumed") heard.put({resumed: true});
     };
-    const events = weir.subscribe(topic, {from, onNotice, signal: control.signal});
+    const events = weir.subscribe(topic, {from, removals, onNotice, signal: control.signal});
     const read = async () => {
       for await (const event of events) {
         const {text, data, trace, offset, last = false, ttl, batch} = event;
@@ -189,6 +225,8 @@ const commands = {
 
   next: () => subscription.heard.take(),
   create_group: ({topic, from, order}) => group.create(topic, {from, order}),
+  set_topics: (command) => group.setTopics(command.topics, {"skip": command.skip}),
+  remove_group: () => group.remove(),
   set_order: ({order = null, lanes}) => group.setOrder(order, {lanes}),
   set_dead_letters: ({deliveries, to}) => group.setDeadLetters(deliveries, to),
   seek: async ({to, offset, of}) => ({cursor: await (to ? group.seek(to) : group.seekTo(offset, of))}),
@@ -199,8 +237,8 @@ const commands = {
     return {totals: [matched, replayed, duplicates]};
   },
 
-  async claim({topic, max, lease_ms: lease = 3_600_000, wait_ms: wait, order, lanes}) {
-    const claim = await group.claim(topic, {max, lease, wait, order, lanes});
+  async claim({topic, max, max_bytes: maxBytes, lease_ms: lease = 3_600_000, wait_ms: wait, order, lanes}) {
+    const claim = await group.claim(topic, {max, maxBytes, lease, wait, order, lanes});
     if (claim) claims.push(claim);
     return {...summaryOf(claim?.events ?? []), deliveries: claim?.deliveries};
   },

@@ -16,42 +16,52 @@ a line with its result, or with `error`, `status`, `reason` and `detail`.
                       In C++, each is a batch of a BatchPublisher.
     queue             events -> outcomes. Only in C++: each event is a batch of a BatchPublisher.
     empty_batch       expect -> count
+    publish_expecting an event, next, partition
+    copy              to: publishes the topic's events there, without `last`
+    together          calls: commands that begin in this order, and where the client allows it, at once
     cancel            id -> cancelled
-    get_key           key, linear -> bytes, topic, offset; or absent
+    find_id           id -> state; or absent
+    claim_id          id, owner, lease_ms -> own
+    release_id        id, owner
+    get_key           key, linear, stale -> bytes, topic, offset, stale; or absent
     delete_key        key, id -> offset, duplicate
-    remove            offset, partition, key, dry_run -> count
+    remove            offset, partition, a filter, dry_run, keep_current -> count, copies, current (keys)
     get               path -> lines, how many the body has
-    read              from, until, and a filter: keys, headers (a list for each name) -> texts, offsets, cursors.
-                      Without `until`, it reads until it has caught up; with as_page, one page. A tombstone's text is
-                      "deleted KEY".
+    read              from, until, and a filter: key or keys, sources, headers (a list for each name) -> texts, offsets,
+                      cursors. Without `until`, it reads until it has caught up. With as_page, it reads one page, with
+                      max_bytes, wait_ms and stale. A tombstone's text is "deleted KEY".
     table             opens a table, and waits until it is loaded. Not in C++, like the next four.
     changes, live     -> the next call of that callback; a change is [key, text before, text after], each maybe "none"
     rows              -> rows, as sorted KEY=TEXT, and live
     row               key -> text
     close_table
     state             -> texts, of a table where the client has tables
-    subscribe         from
+    subscribe         from, removals
     subscribed        waits until the broker has the subscription
     next              -> bytes, trace, offset, last, ttl_ms and batch (index, size); or gap (its detail), removed (the
-                      cause), resumed or finished
+                      cause), retracted (offsets), resumed or finished
     create_group      from, order
+    set_topics        topics, skip
+    remove_group
     set_order         order, lanes
     set_dead_letters  deliveries, to
     seek              to; or offset, of (its topic) -> cursor
     info              -> as GET /v1/groups/{group}
     replay            from, until, of (a topic), key, reason, dry_run -> totals: matched, replayed, duplicates
-    claim             max, lease_ms, wait_ms, order, lanes -> as `read`, and deliveries
+    claim             max, max_bytes, lease_ms, wait_ms, order, lanes -> as `read`, and deliveries
     commit            claim (its number; default: the last), through (an event's number), a text for the topic `results`
     nack, renew       claim; a nack also delay_ms, reason, uncounted
     work              max, results (a topic for copies) -> handled, gaps. The text of an event may tell the handler to
                       "fail", to "stop" the worker, or to "stop and give up".
 
-An event has id, key, headers, content_type, last, replace, tombstone, ttl_ms, delay_ms, and one of: text or bytes
+key_bytes (base64) may stand for any key.
+An event has id, source, key, headers, content_type, last, replace, tombstone, ttl_ms, delay_ms, and: text or bytes
 (base64), repeated `times` times; json; unfit, which is {"order": {"tags": [0, X]}} with a "set" or "nan" as X.
 """
 
 import asyncio
 import base64
+import dataclasses
 import inspect
 import json
 import os
@@ -90,6 +100,14 @@ def among(command, *names, **renamed):
     return {argument: command[member] for argument, member in members.items() if member in command}
 
 
+def key_of(command):
+    return base64.b64decode(command["key_bytes"]) if "key_bytes" in command else command.get("key", command.get("keys"))
+
+
+def filter_of(command):
+    return {"key": key_of(command), **among(command, "headers", source="sources")}
+
+
 def summary_of(events):
     texts = [f"deleted {event.key or ''}" if event.tombstone else event.raw.decode() for event in events]
     return {
@@ -108,7 +126,9 @@ def arguments_of(event):
         data = event["json"]
     else:
         data = (event["text"] if "text" in event else base64.b64decode(event["bytes"])) * event.get("times", 1)
-    given = among(event, "id", "key", "headers", "content_type", "last", "replace", "tombstone")
+    given = among(event, "id", "source", "key", "headers", "content_type", "last", "replace", "tombstone")
+    if "key_bytes" in event:
+        given["key_bytes"] = key_of(event)
     seconds = {name: event[f"{name}_ms"] / 1000 for name in ("ttl", "delay") if f"{name}_ms" in event}
     return {"data": data, **given, **seconds}
 
@@ -196,28 +216,55 @@ class Commands:
         await within(batch := self.client.batch(), expect)
         return {"count": len(batch.results)}
 
+    async def publish_expecting(self, command):
+        expectation = among(command, "partition", expect="next")
+        await done(self.client.publish(command["topic"], **arguments_of(command), **expectation))
+
+    async def copy(self, command):
+        events = (await done(self.client.read(command["topic"]))).events
+        copies = [dataclasses.replace(event.copy(), last=False) for event in events]
+        await done(self.client.publish_all(command["to"], copies))
+
+    async def together(self, command):
+        await asyncio.gather(*(getattr(self, call["do"])(call | among(command, "topic")) for call in command["calls"]))
+
+    async def find_id(self, command):
+        found = await done(self.client.find_id(command["topic"], command["id"]))
+        return {"state": found.state} if found else {"absent": True}
+
+    async def claim_id(self, command):
+        lease = command["lease_ms"] / 1000 if "lease_ms" in command else None
+        claimed = await done(self.client.claim_id(command["topic"], command["id"], owner=command["owner"], lease=lease))
+        return {"own": claimed.is_own}
+
+    async def release_id(self, command):
+        await done(self.client.release_id(command["topic"], command["id"], command["owner"]))
+
     async def cancel(self, command):
         return {"cancelled": await done(self.client.cancel(command["topic"], command["id"]))}
 
     async def get_key(self, command):
-        event = await done(self.client.get_key(command["topic"], command["key"], **among(command, "linear")))
-        return {**result_of(event), "topic": event.topic} if event else {"absent": True}
+        event = await done(self.client.get_key(command["topic"], key_of(command), **among(command, "linear", "stale")))
+        return {**result_of(event), "topic": event.topic, "stale": event.is_stale} if event else {"absent": True}
 
     async def delete_key(self, command):
-        stored = await done(self.client.delete_key(command["topic"], command["key"], **among(command, "id")))
+        stored = await done(self.client.delete_key(command["topic"], key_of(command), **among(command, "id")))
         return {"offset": stored.offset, "duplicate": stored.duplicate}
 
     async def remove(self, command):
-        selector = among(command, "offset", "partition", "key", "dry_run")
-        return {"count": await done(self.client.remove_events(command["topic"], **selector))}
+        selector = among(command, "offset", "partition", "dry_run", "keep_current") | filter_of(command)
+        count = await done(self.client.remove_events(command["topic"], **selector))
+        return {"count": count, "copies": count.copies, "current": [key for _, key in count.current]}
 
     async def get(self, command):
         return {"lines": len((await done(self.client.request("GET", command["path"]))).body.splitlines())}
 
     async def read(self, command):
-        options = among(command, "until", "headers", key="keys")
+        options = among(command, "until") | filter_of(command)
         if "as_page" in command:
-            return summary_of((await done(self.client.read(command["topic"], **options))).events)
+            options |= among(command, "max_bytes", "stale", from_="from") | {"wait": command.get("wait_ms", 0) / 1000}
+            page = await done(self.client.read(command["topic"], **options))
+            return {**summary_of(page.events), "stale": page.is_stale}
         subscription = self.client.subscribe(command["topic"], from_=command.get("from", "earliest"), **options)
         notices, events = subscription.notices(), []
         while notice := await following(notices):
@@ -269,7 +316,8 @@ class Commands:
         return {"texts": texts}
 
     async def subscribe(self, command):
-        self.subscription = self.client.subscribe(command["topic"], from_=command.get("from", "earliest"))
+        options = {"from_": command.get("from", "earliest"), **among(command, "removals")}
+        self.subscription = self.client.subscribe(command["topic"], **options)
         self.notices = self.subscription.notices()
 
     async def subscribed(self, _):
@@ -282,6 +330,8 @@ class Commands:
                     return result_of(notice)
                 case weir.Removed():
                     return {"removed": notice.cause}
+                case weir.Retracted():
+                    return {"retracted": notice.offsets}
                 case None:
                     return {"finished": True}
                 case weir.Gap():
@@ -291,6 +341,12 @@ class Commands:
 
     async def create_group(self, command):
         await done(self.group.create(command["topic"], **among(command, "order", from_="from")))
+
+    async def set_topics(self, command):
+        await done(self.group.set_topics(*command["topics"], **among(command, "skip")))
+
+    async def remove_group(self, _):
+        await done(self.group.remove())
 
     async def set_order(self, command):
         await done(self.group.set_order(command.get("order"), command.get("lanes")))
@@ -313,7 +369,7 @@ class Commands:
 
     async def claim(self, command):
         times = {"lease": command.get("lease_ms", 3_600_000) / 1000, "wait": command.get("wait_ms", 0) / 1000}
-        options = among(command, "max", "order", "lanes")
+        options = among(command, "max", "max_bytes", "order", "lanes")
         self.loops.append(self.group.claims(command["topic"], renew_for=0, **times, **options))
         if (claim := await following(self.loops[-1])) is None:
             return summary_of([])

@@ -31,7 +31,9 @@ class Call(http.server.BaseHTTPRequestHandler):
             raise ConnectionAbortedError("the client has cancelled its request")
         server = self.server.owner
         server.calls.append(SimpleNamespace(path=self.path, headers=self.headers, body=self.body, at=time.monotonic()))
-        if self.path.endswith("/v1/cluster"):
+        if server.is_silent:
+            self.lose_answer()
+        elif self.path.endswith("/v1/cluster"):
             self.answer(200, server.cluster())
         else:
             server.behaviour(self)
@@ -120,6 +122,7 @@ class FaultyServer:
     def __init__(self, behaviour, certificate=None):
         self.behaviour = behaviour
         self.members = []
+        self.is_silent = False
         self.calls = []
         self.sockets = []
         self.ending = threading.Event()
@@ -140,11 +143,15 @@ class FaultyServer:
     def __exit__(self, *_):
         self.ending.set()
         self.listener.shutdown()
-        for connection in self.sockets:
-            with contextlib.suppress(OSError):
-                socket.socket.shutdown(connection, socket.SHUT_RDWR)
+        self.cut()
         self.listener.server_close()
         self.thread.join()
+
+    def cut(self):
+        """Ends all connections."""
+        for connection in self.sockets.copy():
+            with contextlib.suppress(OSError):
+                socket.socket.shutdown(connection, socket.SHUT_RDWR)
 
     def cluster(self):
         """The response to /v1/cluster."""

@@ -11,7 +11,7 @@ from broker_client import BrokerClient
 from cluster import LOOPBACK, TIME_FACTOR, binary, spawn, wait_until
 
 CHECKPOINTS = "weir/mirrors/"
-ADDED_HEADERS = ("created", "weir-mirrored-from")
+ADDED_HEADERS = ("created", "weir-mirrored-from", "weir-mirrored-at", "weir-mirrored-ttl")
 NOT_COPIED = ("offset", "position", "cursor", "time", "ttl", "batch")
 
 

@@ -48,7 +48,7 @@ class Request:
 
     @property
     def id(self) -> str:
-        return self.headers["idempotency-key"]
+        return self.headers.get("weir-event-id", self.headers["webhook-id"])
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

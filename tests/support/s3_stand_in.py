@@ -127,6 +127,10 @@ class StandIn:
     def page_size(self, count: int) -> None:
         self.call("configure", {"page_size": count})
 
+    def show_versions(self) -> None:
+        """From now on, it says of each new object that it has a version."""
+        self.call("configure", {"versions": True})
+
     def set_clock(self, ahead_s: int) -> None:
         self.call("configure", {"clock_s": ahead_s})
 

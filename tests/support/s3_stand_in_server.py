@@ -92,7 +92,7 @@ class Bucket:
     """All state. It outlives stop(). Keys are whole here, and relative to the prefix in what tests see."""
 
     def __init__(self, settings: dict[str, Any]) -> None:
-        self.settings = {"delay_ms": 0, "page_size": 1000, "denied": [], "clock_s": 0, **settings}
+        self.settings = {"delay_ms": 0, "page_size": 1000, "denied": [], "clock_s": 0, "versions": False, **settings}
         self.lock = threading.RLock()
         self.files: dict[str, Path] = {}
         self.numbers = itertools.count()
@@ -416,6 +416,8 @@ class Handler(BaseHTTPRequestHandler):
     serve_head = serve_get
 
     def send_head(self, status: int, headers: dict[str, Any], body_bytes: int = 0) -> None:
+        if self.settings["versions"] and self.command == "PUT":
+            headers = {**headers, "x-amz-version-id": "v1"}
         self.pause("hold_after")
         self.record["bytes_sent"] = 0 if self.command == "HEAD" else body_bytes
         self.send_response_only(status)

@@ -1,13 +1,12 @@
 """Plays a rule of client_behaviour.toml with one client."""
 
 import base64
-import contextlib
 import itertools
 import json
 import re
 import signal
-import socket
 import string
+import threading
 import time
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
@@ -25,6 +24,8 @@ BOUND_S = 20
 BULK_BOUND_S = 120
 # Longer than the 6 s for which a client's first try may be silent.
 SLOW_S = 6.5
+# Scenes run on several threads, and only one at a time may reserve ports.
+PORTS = threading.Lock()
 # The members of a result that a step describes with a regular expression.
 PATTERNS = ("error", "detail", "gap", "gaps", "cursor", "dead-letter-reason")
 
@@ -47,13 +48,17 @@ class Proxy(FaultyServer):
 
     def __init__(self, broker, faults, always, path):
         super().__init__(self.serve)
-        self.status = broker.status()
-        self.status["members"][0]["http"] = self.address
-        self.port, self.faults, self.always = broker.http_port, list(faults), always
+        self.lead_to(broker)
+        self.faults, self.always = list(faults), always
         self.path, self.admin = path, broker.client.token
         self.token = ""  # of the last request
         self.connections = []  # of each request
         self.written = 0  # the latest position that a write has got
+        self.problems = set()  # the types of the broker's errors
+
+    def lead_to(self, broker):
+        self.status, self.port = broker.status(), broker.http_port
+        self.status["members"][0]["http"] = self.address
 
     def cluster(self):
         return self.status
@@ -69,6 +74,8 @@ class Proxy(FaultyServer):
             call.problem(404, "not-found", False)
         elif fault in ("overloaded", "no-leader"):
             call.problem(503, fault, True, retry_after_ms=1)
+        elif fault == "stale" and "consistency=stale" not in call.path:
+            call.problem(503, "behind", True, reason="stale", retry_after_ms=60_000)
         elif fault in ("quota", "rate-limited"):
             problem = {"type": f"urn:weir:problem:{fault}", "status": 429, "safe_to_retry": True, "retry_after_ms": 1}
             call.answer(429, problem, retry_after=0)
@@ -81,6 +88,9 @@ class Proxy(FaultyServer):
         elif fault == "dribble":
             self.dribble(call)
         elif fault == "lose":
+            call.forward(self.port, answer=False)
+        elif fault == "lose-and-forget":
+            del call.headers["Weir-Call-Id"]
             call.forward(self.port, answer=False)
         else:
             self.pass_on(call, fault)
@@ -108,9 +118,13 @@ class Proxy(FaultyServer):
         with call.broker(self.port) as response:
             text = response.read()
         headers = {"weir_request_id": "another"} if fault == "other-request-id" else {}
+        if fault == "stale":
+            headers["weir_stale"] = "true"
         if fault == "other-event":
             text = re.sub(rb'"(topic|id)":"', rb"\g<0>other-", text)
         body = json.loads(text or "null")
+        if response.status >= 400:
+            self.problems.add(body["type"].rpartition(":")[2])
         if fault == "reword" and response.status >= 400:
             body["detail"] = "in other words"
         if fault == "lag" and call.command == "POST":
@@ -128,9 +142,7 @@ class Link(FaultyServer):
     def lead_to(self, broker):
         """Cuts all connections. New ones lead to `broker`, or nowhere."""
         self.broker = broker
-        for connection in self.sockets.copy():
-            with contextlib.suppress(OSError):
-                connection.shutdown(socket.SHUT_RDWR)
+        self.cut()
 
     def pass_on(self, call):
         call.lose_answer()
@@ -184,12 +196,13 @@ class Scene:
         self.cluster, self.driver = test.cluster, test.driver
         self.broker = self.cluster.brokers[0]
         self.file = self.cluster.folder / f"{name}.token"
-        self.tokens, self.jwts, self.mark = [], [], ""
+        self.tokens, self.jwts, self.mark, self.other = [], [], "", None
         self.connect()
 
     def run(self, step):
         names = {"name": self.name, "file": self.file, "nobody": f"{LOOPBACK}:{self.test.unused_port}"}
         names |= {"broker": self.broker.http_address, "topic": self.topic, "mark": self.mark}
+        names["other"] = self.other and self.other.http_address
         step = json.loads(string.Template(json.dumps(step)).substitute(names).replace('"null"', "null"))
         verb, wanted = step.pop("do"), step.pop("gives", {})
         if verb == "until":
@@ -215,10 +228,42 @@ class Scene:
         options = {"timeout_ms": int(timeout_ms * TIME_FACTOR), **(token or {"token": self.broker.client.token})}
         return self.command("connect", server=server or self.broker.http_address, **options)
 
-    def proxy(self, faults=(), always=None, path="", **options):
-        """Replaces the client by one that talks to a Proxy."""
+    def proxy(self, faults=(), always=None, path="", also=(), **options):
+        """Replaces the client by one that talks to a Proxy, and `also` knows these servers."""
         self.server = self.test.enterContext(self.proxy_class(self.broker, faults, always, path))
-        return self.connect(self.server.url + path if path else self.server.address, **options)
+        return self.connect(",".join([self.server.url + path if path else self.server.address, *also]), **options)
+
+    def switch_proxy(self, cuts=False):
+        """Lets the proxy lead to $other from now on."""
+        self.server.lead_to(self.other)
+        if cuts:
+            self.server.cut()
+
+    def without_other(self, step):
+        """Runs a step while $other is paused: on a busy machine, it could be the first cluster to respond."""
+        self.other.freeze()
+        try:
+            self.run(step)
+        finally:
+            self.other.thaw()
+
+    def no_sooner(self, seconds, step):
+        began = time.monotonic()
+        self.run(step)
+        self.test.assertGreaterEqual(time.monotonic() - began, seconds)
+
+    def silence_proxy(self):
+        """Lets the proxy close each connection without a response."""
+        self.server.is_silent = True
+
+    def until_refused(self, problem):
+        """Waits until the proxy has passed on this error."""
+        wait_until(lambda: problem in self.server.problems, BOUND_S, f"a request gets {problem}", 0.02)
+
+    def call_ids(self):
+        """The Weir-Call-Id of each request, numbered by their first use."""
+        ids = [call.headers["Weir-Call-Id"] for call in self.server.asked()]
+        return {"numbers": [one and list(dict.fromkeys(ids)).index(one) for one in ids]}
 
     def use_topic(self, name):
         """Makes it $topic, which is that of all further commands."""
@@ -246,12 +291,19 @@ class Scene:
         self.server.lead_to(self.broker)
 
     def replace_cluster(self):
-        """Further steps go to a new cluster that knows the same token. So does the link, once it is mended."""
-        cluster = self.test.enterContext(Cluster(1, start=False))
+        """Further steps go to a new cluster, or to $other. So does the link, once it is mended."""
+        if not self.other:
+            self.other_cluster()
+        self.broker = self.other
+
+    def other_cluster(self):
+        """Starts $other, a cluster that knows the same token."""
+        with PORTS:
+            cluster = self.test.enterContext(Cluster(1, start=False))
         cluster["n1"].give_secrets({"--admin-token-file": self.broker.client.token})
         cluster.show_token(self.broker.client.token)
         cluster.start_all()
-        self.broker = cluster.wait_for_leader()
+        self.other = cluster.wait_for_leader()
 
     def put(self, rows, topic=None, times=1):
         """Publishes without the client. A row is KEY=TEXT, or KEY for a tombstone; {n} counts the `times`."""

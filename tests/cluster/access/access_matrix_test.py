@@ -226,6 +226,7 @@ give-up 7                                         401     401    401      403   
 raft log                                          401     401    401      403        403     403     0      403
 raft watch --since never                          401     401    401      403        403     403     1      403
 backup -                                          401     401    401      403        403     403     0      403
+apply --print                                     401     401    401      0          0       0       0      0
 token ls                                          401     401    401      403        403     403     0      403
 token create there --allow metrics                401     401    401      403        403     403     1      403
 token create there --allow metrics --in-url       401     401    401      403        403     403     1      403
@@ -243,7 +244,7 @@ bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403   
 # These ask no broker, need no token (health), or say themselves what a token lacks (doctor).
 LOCAL_COMMANDS = {"serve", "restore", "recover", "storage check", "storage dump", "config show", "config reference"}
 LOCAL_COMMANDS |= {"secret create", "certificate create", "dev kill", "version", "doctor", "health", "completion"}
-LOCAL_COMMANDS |= {"token sign"}
+LOCAL_COMMANDS |= {"token generate", "token sign"}
 # It needs two clusters, with a token for each: mirror_test.py checks its rights.
 TESTED_ELSEWHERE = {"mirror"}
 # It runs until it is stopped: push_test.py checks its rights.

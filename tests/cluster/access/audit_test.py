@@ -98,9 +98,9 @@ class AuditTrail(unittest.TestCase):
         self.broker.client.request("DELETE", "/v1/topics?match=a/*")
         self.lines(outcome="removed 2 topics from a/1 to a/2")
 
-    def test_a_removal_of_events_is_logged_without_their_key(self):
-        self.broker.client.request("POST", "/v1/events/chat?key=erika", "1")
-        self.broker.client.request("DELETE", "/v1/events/chat?%6Bey=erika&timeout=50s")
+    def test_a_removal_of_events_is_logged_without_their_filter(self):
+        self.broker.client.request("POST", "/v1/events/chat?key=erika&source=erika", "1", {"Weir-H-To": "erika"})
+        self.broker.client.request("DELETE", "/v1/events/chat?%6Bey=erika&timeout=50s&source=erika&header=to:erika")
         self.lines(request="DELETE /v1/events/chat?timeout=50s", outcome="removed 1 events")
 
     def test_denials_are_logged_in_all_protocols_without_the_query_and_at_a_bounded_rate(self):

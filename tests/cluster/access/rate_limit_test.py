@@ -91,9 +91,10 @@ class RateLimits(unittest.TestCase):
         session = self.user("dora").get("/v1/session").json()
         self.assertEqual((session["rate"], session["byte_rate"]), ("20/s", "1MiB/s"))
 
-    def test_another_rate_is_another_token(self):
-        statuses = [self.put_token("same", digest="1" * 64, rate=rate).status for rate in ("1/s", "1/s", "2/s", None)]
-        self.assertEqual(statuses, [201, 200, 409, 409])
+    def test_the_same_digest_changes_the_rate(self):
+        responses = [self.put_token("same", digest="1" * 64, rate=rate) for rate in ("1/s", "1/s", "2/s", None)]
+        shown = [(response.status, response.json().get("rate")) for response in responses]
+        self.assertEqual(shown, [(201, "1/s"), (200, "1/s"), (200, "2/s"), (200, None)])
 
     def test_what_is_no_rate_is_refused(self):
         for member in ("rate", "byte_rate"):

@@ -27,11 +27,13 @@ from socket_proxy import SocketScene
 
 RULES = tomllib.loads((FOLDER / "client_behaviour.toml").read_text())["rule"]
 # Rules of the other areas publish only to set a scene.
-PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "tokens", "topics", "events")
+PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "tokens", "topics", "events", "clusters")
 NOT_FOR_BATCH_PUBLISHER = {
     "the URL of a server has a path": "an upgrade is never redirected",
     "a read follows the client's own write, and goes to a follower": "it does not read",
     "a request gets a 401": "that ends its connection, so only events with ids are retried: cpp_publisher_test.py",
+    "the machine at an address joins another cluster": "that ends its connection",
+    "the response to a DELETE is lost": "it sends none",
     "a delayed event has `replace`": "it refuses delays",
 }
 # These run again with the transports that JavaScript does not choose by itself in Node.

@@ -41,6 +41,15 @@ class OneBroker(Pushing):
         self.assertRegex(first.headers["webhook-id"], r"^msg_[0-9a-f]{32}$")
         self.assertEqual(sorted(collections.Counter(request.id for request in others).values()), [1, 2])
 
+    def test_events_with_one_id_have_different_idempotency_keys(self) -> None:
+        self.publish([{"id": "1", "source": source, "data": 1} for source in "ab"])
+        endpoint = self.serve(lambda _: OK)
+        self.push(endpoint.url)
+        self.wait_until_finished()
+        keys = {request.headers["idempotency-key"] for request in endpoint.requests}
+        self.assertEqual(keys, {request.headers["webhook-id"] for request in endpoint.requests})
+        self.assertEqual((len(keys), {request.id for request in endpoint.requests}), (2, {"1"}))
+
     def test_the_trace_of_an_event_goes_with_it(self) -> None:
         self.publish([{"data": 1, "headers": TRACE}])
         endpoint = self.serve(lambda _: OK)

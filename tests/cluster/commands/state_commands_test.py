@@ -159,7 +159,7 @@ class RemovedTombstones(Compacted):
         self.publish(["d6"])
         self.assertEqual(self.sub("--from", "earliest", "--count", "3"), ['1 - "a1"', '3 - "b3"', '6 - "d6"'])
         after = f"after:{self.cursor_of_c}"
-        output, messages = self.run_weir(["sub", self.topic, "--from", after, "--count", "1"], 0)
+        output, messages = self.run_weir(["sub", self.topic, "--from", after, "--count", "1"], 1)
         self.assertEqual(output, f'{self.topic} 6 - "d6"\n')
         self.assertRegex(messages, "^gap: .*(compact|tombstone)")
         ran = mirror_once(self.topic, self.cluster, self.enterContext(Cluster(1)), "--start", after)

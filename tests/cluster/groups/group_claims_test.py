@@ -150,7 +150,7 @@ class Claims(ApiCase):
         socket = self.socket()
         asked = {"group": self.group, "topic": [self.topic], "from": "earliest", "order": "key", "lanes": 4, "max": 1}
         first = self.exchange(socket, "claim", **asked, lease="1h", max_bytes=1000, claim_id="first")["claim"]
-        self.assertEqual(self.claim(max=1, claim_id="first"), first)
+        self.assertEqual(self.claim(max=1, claim_id="first"), first | {"patterns": [self.topic]})
         self.assert_has(self.shown(), order="key", lanes=4)
         self.assertIsNone(self.exchange(socket, "claim", group=self.group, topic=self.topic)["claim"])
         commit = {**progress_of(first), "next": 2, "next_lease": "1h", "claim_id": "second"}

@@ -46,7 +46,7 @@ class CutOff(unittest.TestCase):
                 self.assertIn(lost.status, (503, 504), repr(lost))
                 cluster.wait_for_leader([n2, n3])
                 self.assertEqual(n2.client.publish(TOPIC, "mainland", "2").status, 201)
-                self.assertEqual([event["data"] for event in n1.client.events(TOPIC)], ["both"])
+                self.assertEqual([event["data"] for event in n1.client.events(TOPIC, consistency="stale")], ["both"])
                 island.mend()
                 self.assertEqual(stream.next_event()["data"], "mainland")
                 cluster.wait_for_leader()

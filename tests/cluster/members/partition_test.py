@@ -32,7 +32,7 @@ class Partition(unittest.TestCase):
             self.assertEqual((second.status, second.json()["type"]), (503, "urn:weir:problem:no-leader"), repr(second))
             self.assertTrue(second.json()["safe_to_retry"])
             self.assertIn("retry-after", second.headers)
-            self.assertEqual([event["id"] for event in leader.client.events(TOPIC)], ["before"])
+            self.assertEqual([event["id"] for event in leader.client.events(TOPIC, consistency="stale")], ["before"])
             self.assertEqual(leader.client.get("/healthz").status, 200)
             self.assertEqual(leader.client.get("/readyz").status, 503)
 

@@ -62,10 +62,10 @@ class Slips(CommandCase):
     def test_a_dry_run_in_a_body_that_is_not_read_is_refused(self):
         self.fill("kept", 2)
         for method, path, remedy in [
-            ("DELETE", "/v1/topics/kept", "use ?dry_run=true"),
-            ("DELETE", "/v1/topics?match=kept", "use ?dry_run=true"),
-            ("POST", "/v1/cluster/purge", "it has no dry run"),
-            ("DELETE", "/v1/tokens/none", "it has no dry run"),
+            ("DELETE", "/v1/topics/kept", "such as ?dry_run=true"),
+            ("DELETE", "/v1/topics?match=kept", "such as ?dry_run=true"),
+            ("POST", "/v1/cluster/purge", "takes no body"),
+            ("DELETE", "/v1/tokens/none", "takes no body"),
         ]:
             for body in ('{"dry_run":true}', '{"dryRun":true}', "dry-run=1"):
                 refused = self.broker.client.request(method, path, body)

@@ -169,7 +169,7 @@ class NonAtomic(unittest.TestCase):
     def test_payloads_of_other_tools_fail_one_by_one(self):
         records = [
             '{"id":"a"}',
-            '{"id":"b","x":1,"x":2}',
+            '{"id":"b","x":1,"id":"c"}',
             '{"no":"id"}',
             f'{{"id":"{"c" * EVENT_BYTES}"}}',
             '{"id":"d"}',

@@ -139,9 +139,11 @@ class Reading(unittest.TestCase):
         ):
             answer = client.pull("from", start)
             self.assertEqual((answer.status, self.numbers(answer.lines())), (200, expected), f"from={start}")
-        for start in ("20", "1000", "latest", "2999-01-01T00:00:00Z"):
+        for start in ("20", "latest", "2999-01-01T00:00:00Z"):
             answer = client.pull("from", start)
             self.assertEqual((answer.status, answer.body), (200, b""), f"from={start}")
+        beyond = client.pull("from", "21")
+        self.assertEqual((beyond.status, beyond.json()["offset"], beyond.json()["next"]), (416, 21, 20))
         for start in ("-0x1", "x", "9007199254740993", "18446744073709551616", "1.5", "after:", "after:x", ""):
             answer = client.pull("from", start)
             self.assertEqual((answer.status, answer.json()["type"]), (400, "urn:weir:problem:bad-request"), start)

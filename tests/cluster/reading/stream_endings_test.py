@@ -103,7 +103,7 @@ class Closed(EndingsCase):
         resumes = [("", stream.last_id)]
         self.expect(stream, "finished")
         self.assertRaisesRegex(Unreachable, "ended", stream.next_message)
-        for query in ("from=latest", "from=7", "from=0&key=other", "until=7"):
+        for query in ("from=latest", "from=1", "from=0&key=other", "until=7"):
             late = self.stream(query, sse=True)
             self.expect(late, "finished")
             resumes.append((query, late.last_id))
@@ -233,7 +233,7 @@ class Forgotten(EndingsCase):
 
     def test_live_readers_get_the_new_topic_from_offset_0(self):
         self.publish([1, 2, 3])
-        sources = [self.live_stream(f"from={start}") for start in ("earliest", "latest", 3, 9)]
+        sources = [self.live_stream(f"from={start}") for start in ("earliest", "latest", 3)]
         sources.append(self.subscription(**{"from": 3}))
         self.forget()
         self.publish([4, 5])

@@ -15,6 +15,7 @@ from cluster import LOOPBACK, TIME_FACTOR, Broker, Cluster, free_ports, wait_unt
 from commands import weir
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 from evicting import packs_on_disk, wait_until_evicted, wait_until_safe
+from mirroring import mirror_once
 from packing import read_stream
 from purging import found_in, found_on, weir_purge
 from s3_stand_in import StandIn
@@ -226,8 +227,7 @@ class Removed(ForgetCase):
 
         for letter in broker.client.events("letters"):
             if (offset := letter["headers"]["dead-letter-offset"]) != "4":
-                self.call("DELETE", f"/v1/events/people?offset={offset}")
-                self.call("DELETE", f"/v1/events/letters?offset={letter['offset']}")
+                self.assertEqual(self.call("DELETE", f"/v1/events/people?offset={offset}")["copies"], 1)
         self.assertEqual(self.call("POST", "/v1/groups/failing/replay")["replayed"], 1)
         replayed = self.call("POST", "/v1/groups/failing/claim?max=9&wait=9s")["events"]
         self.assertEqual([event["data"] for event in replayed], ["stays-7f3a"])
@@ -236,11 +236,97 @@ class Removed(ForgetCase):
         self.wait_for_bucket(words | kept, kept)
 
 
+class Person(ForgetCase):
+    """All that is hers has the marker: payloads, keys, headers, ids and her source."""
+
+    MARKER = "erika-7f3a"
+
+    def event_of(self, who: str, topic: str, name: str, **more: Any) -> dict[str, Any]:
+        fields = {"id": f"{who}-{name}", "source": who, "key": f"{who}-key", "headers": {"subject": who}}
+        return {"topic": topic, "data": f"{who} in {name} " * 300, **fields, **more}
+
+    def publish(self, name: str, topics: Iterable[str] = ("data/orders", "data/ledger"), **more: Any) -> Any:
+        events = [self.event_of(who, topic, name, **more) for topic in topics for who in (self.MARKER, "bob-7f3a")]
+        return self.call("POST", "/v1/batch", {"publish": events})
+
+    def let_all_die(self, count: int) -> None:
+        def has_letters() -> bool:
+            if (claim := self.call("POST", "/v1/groups/failing/claim?max=9")) and claim.get("events"):
+                self.call("POST", f"/v1/groups/failing/nack?lease={claim['lease']}")
+            return bool(self.broker.client.get("/v1/topics/letters").json().get("next_offset") == count)
+
+        wait_until(has_letters, 30, "all orders are dead letters")
+
+    def copy_to(self, standby: Cluster) -> None:
+        mirrored = mirror_once("data/**", self.cluster, standby, "--standby", "--removals")
+        self.assertEqual(mirrored.returncode, 0, mirrored.stderr)
+
+    def test_leaves_nothing_after_the_steps_of_the_guide(self) -> None:
+        self.with_kafka(1, pack_after="1h", bucket_delete_after="1s", hold_level="8")
+        (self.broker,) = self.cluster
+        self.call("PUT", "/v1/topics/data/ledger", {"dedup": "forever"})
+        self.publish("a pack of version 1")
+        self.purge()
+        self.broker.kill()
+        self.broker.extra.remove("--hold-level=8")
+        self.start(self.cluster)
+        wait_until(lambda: self.broker.status()["level"] >= 9, 30, "the level has risen")
+        self.publish("a pack of version 2")
+        self.purge()
+        self.publish("the log")
+        self.publish("a delay", delay="1d")
+        self.publish("a timer", ["data/online"], ttl="1d")
+        self.call(
+            "PUT", "/v1/groups/failing", {"pattern": "data/orders", "max_deliveries": 1, "dead_letter": "letters"}
+        )
+        self.let_all_die(6)
+        self.assertEqual(self.call("POST", "/v1/groups/failing/replay")["replayed"], 6)
+        standby = self.enterContext(Cluster(1))
+        self.copy_to(standby)
+        (copy,) = standby
+        copy.kill()
+        words = {self.MARKER, "bob-7f3a"}
+        self.assertEqual(found_on(copy, words), words)
+        self.wait_for_bucket(words, words)
+
+        removal = weir(
+            "event", "rm", "data/**", "--source", self.MARKER, "--server", self.broker.http_address, "-o", "json"
+        )
+        self.assertEqual(json.loads(removal), {"topic": "data/**", "removed": 7, "copies": 8})
+        for name in "a pack of version 1", "a pack of version 2", "the log":
+            self.assertEqual(self.publish(name)["stored"], 0, name)
+        self.purge()
+        self.check_files(words, {"bob-7f3a"})
+        self.wait_for_bucket(words, {"bob-7f3a"})
+        replayed = self.call("POST", "/v1/groups/failing/claim?max=9&wait=9s")["events"]
+        self.assertEqual([event["source"] for event in replayed], ["bob-7f3a"] * 3)
+
+        self.start(standby)
+        self.copy_to(standby)
+        self.assertEqual(weir_purge(copy).returncode, 0)
+        for broker in self.broker, copy:
+            self.assertEqual(found_in(broker.client.get("/v1/events/**").body, words), {"bob-7f3a"}, broker.name)
+        self.assertEqual(found_on(copy, words), {"bob-7f3a"})
+        for name in "a pack of version 1", "a pack of version 2", "the log":
+            self.assertEqual(self.publish(name)["stored"], 0, name)
+        self.publish("a delay", delay="1d")
+        self.assertEqual(self.call("GET", "/v1/topics/data/orders")["delayed"], 1)
+
+
 class Trimmed(ForgetCase):
     def setUp(self) -> None:
         super().setUp()
         self.with_kafka(1, pack_after="1h", bucket_delete_after="1s")
         (self.broker,) = self.cluster
+
+    def test_a_purge_says_that_a_bucket_keeps_versions(self) -> None:
+        self.assertIn("let go of it by", weir_purge(self.broker, "-o", "table").stdout)
+        self.server.show_versions()
+        self.call("POST", "/v1/events/people", "words")
+        wait_until_safe(self.cluster.brokers)
+        said = weir_purge(self.broker, "-o", "table").stdout
+        self.assertIn("stays in the bucket's old versions", said)
+        self.assertNotIn("let go of it by", said)
 
     def test_a_count_ends_within_an_entry(self) -> None:
         events = [{"topic": "people", "id": str(number), "data": f"{number}-7f3a"} for number in range(8)]

@@ -131,7 +131,7 @@ class Records(Case):
             {name: value for name, value in bare.headers.items() if name.startswith(("weir-h-", "ce-", "set-"))},
             {("" if "ce-" == name[:3] else "weir-h-") + name: value for name, value in RECORDS[0]["headers"].items()},
         )
-        self.assert_has(bare.headers, **{"weir-key": "missing", "weir-created": RECORDS[0]["created"]})
+        self.assert_has(bare.headers, **{"weir-key": "%FF%0D%0A", "weir-created": RECORDS[0]["created"]})
         cloud = self.broker.client.get(f"{self.events}?limit=1", headers={"Accept": "application/cloudevents+json"})
         members = json.loads(cloud.body.decode(), object_pairs_hook=list)
         self.assertEqual(len(members), len(dict(members)), members)

@@ -39,7 +39,8 @@ class Purge(unittest.TestCase):
         """Stores an event and a claim. Returns their words, each with another first letter: ids share prefixes."""
         body, event_id, claim = words = [f"{kind}-{name}-7f3a" for kind in ("body", "id", "claim")]
         self.change("POST", f"/v1/events/{topic}?id={event_id}", {"text": body})
-        self.change("PUT", f"/v1/ids/{topic}?id={claim}")
+        # A pack has only a digest of a claimed id, but its owner in full.
+        self.change("PUT", f"/v1/ids/{topic}?id={claim}&owner={claim}")
         return set(words)
 
     def purge(self, broker):

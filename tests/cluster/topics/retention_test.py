@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Events that retention removes are gone on every node, for reads and for ids, and readers are always told
+"""Events that retention removes are gone on every node, readers are always told, and a retry is still a duplicate
 (FAULTS 56, 62, 63)."""
 
+import json
 import sys
 import unittest
 from pathlib import Path
@@ -72,7 +73,7 @@ class Retention(unittest.TestCase):
                 self.assertEqual((name, gap["missing"]), ("gap", {"from_position": 11, "to_position": first}))
                 self.assertEqual(stream.next_event()["offset"], first)
 
-    def test_ids_go_with_their_events_and_stay_gone_after_a_restart(self):
+    def test_ids_outlast_their_events_and_a_restart_until_a_shorter_window_ends_them(self):
         _, first = self.fill()
         for broker in self.cluster:
             broker.kill()
@@ -81,6 +82,11 @@ class Retention(unittest.TestCase):
         client = self.cluster.follower().client
         inside = client.publish_lines(TOPIC, lines(first, first + 1))
         self.assertEqual((inside.status, inside.json()["results"][0]["offset"]), (200, first), repr(inside))
+        outside = client.publish_lines(TOPIC, lines(first - 1, first))
+        self.assertEqual((outside.status, outside.json()["results"][0]["offset"]), (200, first - 1), repr(outside))
+        for window in ("off", "retained"):
+            changed = client.request("PATCH", f"/v1/topics/{TOPIC}", json.dumps({"dedup": window}))
+            self.assertEqual(changed.status, 200, repr(changed))
         outside = client.publish_lines(TOPIC, lines(first - 1, first))
         self.assertEqual((outside.status, outside.json()["results"][0]["offset"]), (201, STORED), repr(outside))
         self.cluster.wait_for_position(STORED + 1)

@@ -264,7 +264,8 @@ class Alone(EndingCase):
             wait_until(lambda: metric("weir_scrub_passes_total"), 60, "a pass of the scrub", 0.2)
 
         restart()
-        bound = metric("weir_memory_bytes") + 290 * count
+        # For a week, the record of each removal comes on top. All records together have a bound of their own.
+        bound = metric("weir_memory_bytes") + (290 + 250) * count
         for first in range(0, count, step):
             self.batch(201, [{"topic": f"turns/{number:040}", "data": 1} for number in range(first, first + step)])
             self.assertEqual(self.ask(200, "DELETE", "/v1/topics", match="turns/*")["removed"], step)
