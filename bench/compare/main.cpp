@@ -30,6 +30,7 @@ struct Command {
   std::string peer;
   std::string server;
   std::vector<pid_t> pids;
+  std::string data = "text";
   bool no_ids = false;
 };
 
@@ -44,6 +45,7 @@ void add_options(CLI::App& app, Command& command) {
   app.add_option("--payload", options.payload_size, "Bytes per event")
       ->check(CLI::Range(kStampSize, kPayloadMax))
       ->capture_default_str();
+  app.add_option("--data", command.data, "text or json, as for `weir bench`")->check(CLI::IsMember({"text", "json"}));
   app.add_option("--seconds", options.seconds, "How long to measure")->check(CLI::Range(0.1, 3'600.0));
   app.add_option("--warm-up", options.warm_up_s, "Seconds to run before")->check(CLI::Range(0.0, 600.0));
   app.add_option("--events", options.events, "Stop after this many; 0: when time is up");
@@ -101,6 +103,10 @@ int measure(Command& command) {
   if (!server) { return fail(server.error().text); }
   BenchOptions& options = command.options;
   options.ids = command.no_ids ? Ids::none : Ids::every_event;
+  options.data = command.data == "json" ? Data::json : Data::text;
+  if (options.data == Data::json && options.payload_size < kJsonPayloadMin) {
+    return fail(fmt::format("--data json needs a --payload of at least {}", kJsonPayloadMin));
+  }
   if (command.no_ids && options.repeats > 0) { return fail("--dup needs ids"); }
   std::random_device device;
   options.run = fmt::format("{:08x}", device());

@@ -3,6 +3,7 @@
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
 from . import packages, peers
@@ -10,6 +11,7 @@ from .plan import Benchmark, Failed, Figures, Run, Table, Trial, single
 from .testbed import EXTRA_BOUND_S, RATE, Testbed, figures_of, generate
 
 SENT_AGAIN = 1000
+JSON_BYTES = 200
 WEIRS = {
     "weir, 3 nodes, weir.bin.v1 in batches of up to 100": "bin",
     "weir, 3 nodes, weir.json.v1, one event per message": "ws",
@@ -44,6 +46,15 @@ def publish(broker: str | peers.Peer, in_flight: int, has_ids: bool, trial: Tria
         return figures_of(run(in_flight, times if has_ids else f"{times} --no-ids"))
 
 
+def publish_for_long(broker: str | peers.Peer, trial: Trial) -> Figures:
+    """JSON with random ids, for so long that weir has to pack what it takes."""
+    options = trial.options
+    longer = {"payload": JSON_BYTES, "warm_up": options.lasting_after, "seconds": options.lasting_seconds}
+    with publisher(replace(trial, options=Namespace(**vars(options) | longer)), broker) as run:
+        times = f"--seconds {options.lasting_seconds} --warm-up {options.lasting_after}"
+        return figures_of(run(options.in_flight, f"--data json {times}"))
+
+
 def recognise(broker: str | peers.Peer, trial: Trial) -> Figures:
     """Proves that the broker looks at ids."""
     tenth = "10%" if isinstance(broker, str) else "0.1"
@@ -67,10 +78,14 @@ def tables(options: Namespace) -> list[Table]:
 
     count = options.in_flight
     proofs = [single(row, partial(recognise, brokers[row])) for row in windows]
+    lasting = f"{count:,} in flight, JSON with ids, after {options.lasting_after:g} s"
+    logs = [*WEIRS, *(row for row, peer in others.items() if peer.peer == "nats")]
+    for_long = [single(row, partial(publish_for_long, brokers[row])) for row in logs]
     return [
         mode("with_ids", f"{count:,} in flight, with ids", count, True),
         mode("without_ids", f"{count:,} in flight, without ids", count, False),
         mode("one_outstanding", "one outstanding, with ids", 1, True),
+        Table("lasting", lasting, for_long, (RATE,), notes={lasting: "on disk before the ack?", **on_disk}),
         Table("deduplication", "deduplication", proofs, notes={"deduplication": "remembers an id", **windows}),
     ]
 
@@ -79,6 +94,8 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--peers", default="nats,redis,etcd", help="the other brokers")
     parser.add_argument("--payload", type=int, default=128, help="bytes of an event")
     parser.add_argument("--in-flight", type=int, default=1000, help="events without a response")
+    parser.add_argument("--lasting-after", type=float, default=40, help="the warm-up of the table `lasting`")
+    parser.add_argument("--lasting-seconds", type=float, default=20, help="how long that table measures")
 
 
 COMPARE = Benchmark(

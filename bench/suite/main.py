@@ -19,7 +19,7 @@ from pathlib import Path
 from broker_client import Unreachable
 
 from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, programs, rates, removal, scale
-from . import start, sustained, tables
+from . import short, start, sustained, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -38,6 +38,7 @@ BENCHMARKS = (
     programs.FAILOVER,
     start.START,
     outliving.OUTLIVING,
+    short.SHORT,
     bucket.BUCKET,
     removal.REMOVING,
     scale.SCALE,

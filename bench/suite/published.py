@@ -63,12 +63,13 @@ def only(names: Iterable[str]) -> str:
     return " ".join(f"--only {shlex.quote(name)}" for name in names)
 
 
+COMPARISONS = ("with_ids", "one_outstanding", "lasting")
 BRIEFLY = "--seconds 2 --warm-up 0.7"
 # The arguments of bench/run, by the name of the part.
 PARTS = {
     "rates": f"rates --rounds 5 {BRIEFLY} {only([*BURSTS, *LATENCIES])}",
     "costs": f"costs --rounds 3 {BRIEFLY} {only(COSTS)}",
-    "compare": f"compare --rounds 3 {BRIEFLY} --peers nats,redis,etcd --only with_ids --only one_outstanding",
+    "compare": f"compare --rounds 3 {BRIEFLY} --peers nats,redis,etcd {only(COMPARISONS)}",
     "live": f"live --seconds 2 --systems {WEIR},{FLOOR},{JETSTREAM},{NCHAN} {only(LIVE)}",
     "subscriptions": "live --rounds 1 --seconds 2 --only f2",
     "failover": "failover --kills 100",
@@ -197,7 +198,9 @@ def beside(results: Results, name: str, title: str, figure: str, rows: Iterable[
 def brokers(results: Results) -> str:
     many = beside(results, "with_ids", "1,000 in flight", RATE, BROKERS)
     one = beside(results, "one_outstanding", "one at a time", P50, (row for row in BROKERS if row != IN_BATCHES))
-    return f"{many}\n\n{one}"
+    logs = (SINGLY, IN_BATCHES, NATS_ALWAYS, NATS)
+    for_long = beside(results, "lasting", "the rate that lasts: JSON, 1,000 in flight", RATE, logs)
+    return f"{many}\n\n{for_long}\n\n{one}"
 
 
 def failover(results: Results) -> str:

@@ -24,7 +24,15 @@ from .timeline import MODEST_P99, Timeline, cpu_per_million, is_steady, rate, sa
 JSON = "--data json --topics 100"
 BATCHES, KAFKA = "binary batches of JSON, 100 topics", "kcat, idempotent, JSON, 3 partitions"
 # The arguments of `weir bench pub`; None stands for kcat.
-SUSTAINED_LOADS = {BATCHES: f"--protocol bin --batch 100 --in-flight 10000 {JSON}", KAFKA: None}
+BULK = f"--protocol bin --batch 100 --in-flight 10000 {JSON}"
+SUSTAINED_LOADS = {BATCHES: BULK, KAFKA: None}
+# Also with the brokers' settings.
+VARIANTS: dict[str, tuple[str, dict[str, str]]] = {
+    "keys and two headers": (f"{BULK} --keys 10000 --header region:eu --header type:order", {}),
+    "without ids": (f"{BULK} --no-ids", {}),
+    "retention meanwhile": (BULK, {"WEIR_RETENTION_COUNT": "30000"}),
+    "single events over WebSocket": (f"--protocol ws --in-flight 10000 {JSON}", {}),
+}
 FLOOD_LOADS = {
     "binary": f"--protocol bin --batch 100 --in-flight 64000 {JSON}",
     "HTTP": f"--protocol ndjson --batch 1000 --clients 16 --in-flight 16000 {JSON}",
@@ -102,7 +110,7 @@ def incidents(timeline: Timeline, client_errors: int) -> Figures:
     }
 
 
-def to_steady_state(load: str | None, trial: Trial) -> Figures:
+def to_steady_state(load: str | None, env: Mapping[str, str], trial: Trial) -> Figures:
     options = trial.options
 
     def has_ended(timeline: Timeline) -> bool:
@@ -113,7 +121,7 @@ def to_steady_state(load: str | None, trial: Trial) -> Figures:
             raise Failed(f"no steady state within {options.longest:g} s; raise --longest or --seconds")
         return False
 
-    timeline, client_errors = observe(trial, load, {"WEIR_PACK_LOG_BYTES": options.log_bytes}, has_ended)
+    timeline, client_errors = observe(trial, load, {"WEIR_PACK_LOG_BYTES": options.log_bytes, **env}, has_ended)
     steady_from_s = timeline.samples[-1].at_s - options.seconds
     burst, steady = timeline.between(0, BURST_S), timeline.between(steady_from_s)
     return {
@@ -145,9 +153,10 @@ def flood(load: str | None, seconds: float, trial: Trial) -> Figures:
 
 
 def sustained_tables(_: Namespace) -> list[Table]:
-    steps = [single(row, partial(to_steady_state, load)) for row, load in SUSTAINED_LOADS.items()]
+    steps = [single(row, partial(to_steady_state, load, {})) for row, load in SUSTAINED_LOADS.items()]
     table = Table("publishing", "publishing", steps, upright=True, chart="timeline", needs={KAFKA: "kcat"})
-    return [table, catch_up.TABLE]
+    variants = [single(row, partial(to_steady_state, load, env)) for row, (load, env) in VARIANTS.items()]
+    return [table, Table("variants", "other loads", variants, upright=True), catch_up.TABLE]
 
 
 def flood_tables(options: Namespace) -> list[Table]:

@@ -25,7 +25,7 @@ class Sample:
     cpu_s: float = 0  # of all brokers
     needed_backlog: float = 0  # bytes, of the leader or the median member, whichever is more behind
     backlog: float = 0  # of the member that is most behind
-    packed: float = 0  # events
+    packed: float = 0  # packs that were built
     memory_share: float = 0  # of limits.memory, in the largest broker
     refused: float = 0
     term: float = 0
@@ -41,7 +41,7 @@ def sample(bed: Testbed, began: float) -> Sample:
         cpu_s=sum(map(cpu_seconds, bed)),
         needed_backlog=max([median(backlogs), *leaders]),
         backlog=max(backlogs),
-        packed=min(node["weir_packed_events"] for node in nodes),
+        packed=min(node["weir_packs_built_total"] for node in nodes),
         memory_share=max(node["weir_memory_bytes"] / (node["weir_memory_bytes_max"] or 1) for node in nodes),
         refused=sum(node["weir_requests_refused_total"] for node in nodes),
         term=max(node["weir_raft_term"] for node in nodes),
