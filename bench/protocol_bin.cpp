@@ -112,10 +112,8 @@ std::expected<void, std::string> BinRead::hear(const WsFrame& frame, const Heard
   if (!message) { return std::unexpected(message.error().text); }
   const auto* const events = std::get_if<wire::EventsMessage>(&*message);
   if (events == nullptr) { return std::unexpected("the server sent a message that is not meant for a reader"); }
-  for (const wire::OrdinalRun& run : events->runs) {
-    for (std::uint32_t i = 0; i < run.count; ++i) { heard.event(events->entry.event(run.first + i).body); }
-  }
-  const std::uint32_t count = events->event_count();
+  const std::uint32_t count = events->entry.event_count();
+  for (std::uint32_t i = 0; i < count; ++i) { heard.event(events->entry.event(i).body); }
   uncredited_ += count;
   position_ = events->positions.empty() ? events->first_position.value + count - 1 : events->positions.back().value;
   return {};

@@ -21,7 +21,6 @@ constexpr const char* kIdentifier = "WEIB";
 
 static_assert(sizeof(Offset) == sizeof(std::uint64_t) && sizeof(Position) == sizeof(std::uint64_t),
               "columns of numbers are copied as they are");
-static_assert(sizeof(OrdinalRun) == sizeof(fbs::Run), "as above");
 
 /// Writes an entry as a vector of bytes that begins at a multiple of 8.
 flatbuffers::Offset<flatbuffers::Vector<std::uint8_t>> create_nested(FlatBufferBuilder& builder,
@@ -108,29 +107,12 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& /*data*/, const fb
   return ack;
 }
 
-/// Reads the runs: ascending, without overlaps, inside the entry. The sums have 64 bits, so nothing wraps.
-std::vector<OrdinalRun> runs_of(const fbs::Events& table, std::uint32_t event_count, Rules& rules) {
-  if (table.runs() == nullptr) { return {{0, event_count}}; }
-  std::vector<OrdinalRun> runs;
-  std::uint64_t end = 0;
-  rules.that(table.runs()->size() > 0, "runs: at least one");
-  for (const fbs::Run* run : *table.runs()) {
-    rules.that(run->count() > 0 && run->first() >= end, "runs: rising, none empty");
-    end = std::uint64_t{run->first()} + run->count();
-    runs.push_back({run->first(), run->count()});
-  }
-  rules.that(end <= event_count, "runs: inside the entry");
-  return runs;
-}
-
 std::expected<ClientMessage, Error> decode(const raft::Bytes& data, const fbs::Events& table) {
   auto entry = nested(data, *table.entry());
   if (!entry) { return std::unexpected(std::move(entry.error())); }
   Rules rules("Events");
   rules.number(table.first_position(), "first_position: below 2^62");
-  auto runs = runs_of(table, entry->event_count(), rules);
   EventsMessage message{.sid = table.sid(),
-                        .runs = std::move(runs),
                         .first_position = Position{table.first_position()},
                         .first_offsets = numbers_of<Offset>(table.first_offset(), rules, "first_offset: below 2^62"),
                         .positions = numbers_of<Position>(table.position(), rules, "position: below 2^62"),
@@ -139,7 +121,7 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& data, const fbs::E
   if (!rules.hold()) { return rules.error(); }
   rules.that(message.first_offsets.size() == message.entry.topics().size(), "first_offset: one per topic");
   const bool even = table.position() == nullptr && table.offset() == nullptr;
-  const std::size_t count = message.event_count();
+  const std::size_t count = message.entry.event_count();
   rules.that(even || (message.positions.size() == count && message.offsets.size() == count),
              "position, offset: one per event, both or neither");
   if (!rules.hold()) { return rules.error(); }
@@ -187,19 +169,14 @@ void append_ack(std::string& out, const AckMessage& ack) {
 
 void append_events(std::string& out, const EventsMessage& events) {
   const std::size_t columns = events.first_offsets.size() + events.positions.size() + events.offsets.size();
-  FlatBufferBuilder builder(events.entry.bytes().size() + kTableBytes + (columns * sizeof(std::uint64_t)) +
-                            (events.runs.size() * sizeof(fbs::Run)));
+  FlatBufferBuilder builder(events.entry.bytes().size() + kTableBytes + (columns * sizeof(std::uint64_t)));
   const auto entry = create_nested(builder, events.entry.bytes());
   const bool uneven = !events.positions.empty();
   const auto offsets = uneven ? create_numbers(builder, events.offsets) : 0;
   const auto positions = uneven ? create_numbers(builder, events.positions) : 0;
   const auto first_offsets = create_numbers(builder, events.first_offsets);
-  const bool whole = events.event_count() == events.entry.event_count();
-  const auto* const rows = reinterpret_cast<const fbs::Run*>(events.runs.data());
-  const auto runs = whole ? 0 : builder.CreateVectorOfStructs(rows, events.runs.size());
   finish(builder, out, fbs::ClientBody::Events,
-         fbs::CreateEvents(builder, events.sid, runs, events.first_position.value, first_offsets, positions, offsets,
-                           entry)
+         fbs::CreateEvents(builder, events.sid, events.first_position.value, first_offsets, positions, offsets, entry)
              .Union());
 }
 

@@ -8,12 +8,6 @@
 
 namespace weir::wire {
 
-std::uint32_t EventsMessage::event_count() const {
-  std::uint32_t count = 0;
-  for (const OrdinalRun& run : runs) { count += run.count; }
-  return count;
-}
-
 AckMessage ack_of(std::uint64_t rid, const PublishView& request, std::span<const EventResult> results) {
   WEIR_CHECK(results.size() == request.event_count());
   AckMessage ack{.rid = rid};
@@ -76,20 +70,16 @@ std::expected<std::vector<EventResult>, Error> results_of(const AckMessage& ack,
 }
 
 EventsMessage events_message(std::uint64_t sid, PublishView entry, std::span<const PlacedEvent> placed) {
-  WEIR_CHECK(!placed.empty());
+  WEIR_CHECK(!placed.empty() && placed.size() == entry.event_count());
   EventsMessage message{.sid = sid, .first_position = placed.front().position, .entry = std::move(entry)};
   message.first_offsets.resize(message.entry.topics().size());
   std::vector<Offset> next(message.first_offsets.size());
   std::vector<bool> seen(message.first_offsets.size());
   bool even = true;
   Position position = message.first_position;
-  for (const PlacedEvent& event : placed) {
-    if (!message.runs.empty() && message.runs.back().first + message.runs.back().count == event.ordinal) {
-      ++message.runs.back().count;
-    } else {
-      message.runs.push_back({event.ordinal, 1});
-    }
-    const std::uint32_t topic = message.entry.topic_number(event.ordinal);
+  for (std::uint32_t ordinal = 0; ordinal < placed.size(); ++ordinal) {
+    const PlacedEvent& event = placed[ordinal];
+    const std::uint32_t topic = message.entry.topic_number(ordinal);
     if (!seen[topic]) { message.first_offsets[topic] = next[topic] = event.offset; }
     seen[topic] = true;
     even = even && event.position == position && event.offset == next[topic];
@@ -106,20 +96,18 @@ EventsMessage events_message(std::uint64_t sid, PublishView entry, std::span<con
 
 std::vector<PlacedEvent> placed_events(const EventsMessage& message) {
   std::vector<PlacedEvent> placed;
-  placed.reserve(message.event_count());
+  placed.reserve(message.entry.event_count());
   std::vector<Offset> next = message.first_offsets;
   Position position = message.first_position;
-  for (const OrdinalRun& run : message.runs) {
-    for (std::uint32_t ordinal = run.first; ordinal < run.first + run.count; ++ordinal) {
-      if (!message.positions.empty()) {
-        placed.push_back({ordinal, message.offsets[placed.size()], message.positions[placed.size()]});
-        continue;
-      }
-      Offset& offset = next[message.entry.topic_number(ordinal)];
-      placed.push_back({ordinal, offset, position});
-      offset = offset.next();
-      position = position.next();
+  for (std::uint32_t ordinal = 0; ordinal < message.entry.event_count(); ++ordinal) {
+    if (!message.positions.empty()) {
+      placed.push_back({message.offsets[ordinal], message.positions[ordinal]});
+      continue;
     }
+    Offset& offset = next[message.entry.topic_number(ordinal)];
+    placed.push_back({offset, position});
+    offset = offset.next();
+    position = position.next();
   }
   return placed;
 }

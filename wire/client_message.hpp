@@ -48,23 +48,13 @@ struct AckMessage {
   friend bool operator==(const AckMessage&, const AckMessage&) = default;
 };
 
-/// Ordinals [first, first + count).
-struct OrdinalRun {
-  std::uint32_t first = 0;
-  std::uint32_t count = 0;
-  friend bool operator==(const OrdinalRun&, const OrdinalRun&) = default;
-};
-
 struct EventsMessage {
   std::uint64_t sid = 0;
-  std::vector<OrdinalRun> runs{};  ///< ascending, not empty, inside the entry
   Position first_position{};
   std::vector<Offset> first_offsets{};  ///< per topic of the entry
   std::vector<Position> positions{};    ///< empty: they rise by one
   std::vector<Offset> offsets{};        ///< empty: they rise by one within each topic
   PublishView entry;
-
-  [[nodiscard]] std::uint32_t event_count() const;
 };
 
 // NOLINTEND(readability-redundant-member-init)
@@ -90,12 +80,11 @@ void append_events(std::string& out, const EventsMessage& events);
 
 /// The place of a delivered event.
 struct PlacedEvent {
-  std::uint32_t ordinal = 0;
   Offset offset;
   Position position;
   friend bool operator==(const PlacedEvent&, const PlacedEvent&) = default;
 };
-/// `placed`: at least one event of `entry`, with ascending ordinals and positions. `entry` is sent unchanged.
+/// `placed`: one for each event of `entry`, at least one, with ascending positions. `entry` is sent unchanged.
 [[nodiscard]] EventsMessage events_message(std::uint64_t sid, PublishView entry, std::span<const PlacedEvent> placed);
 [[nodiscard]] std::vector<PlacedEvent> placed_events(const EventsMessage& message);
 

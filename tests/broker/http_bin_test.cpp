@@ -75,9 +75,8 @@ class BinSocket : public TestWebSocket {
     std::vector<std::string> taken;
     while (taken.size() < count) {
       const auto message = next_message<wire::EventsMessage>();
-      for (const wire::PlacedEvent& placed : wire::placed_events(message)) {
-        taken.push_back(std::to_string(placed.offset.value) + ":" +
-                        std::string(message.entry.event(placed.ordinal).body));
+      for (std::uint32_t ordinal = 0; const wire::PlacedEvent& placed : wire::placed_events(message)) {
+        taken.push_back(std::to_string(placed.offset.value) + ":" + std::string(message.entry.event(ordinal++).body));
       }
     }
     return taken;
@@ -157,7 +156,7 @@ TEST(WebSocketBin, OldEventsComeInWholeEntries) {
   EXPECT_TRUE(socket.next_text().starts_with(R"({"op":"subscribed")"));
   for (std::uint64_t first = 0; first < 5 * kEvents; first += kEvents) {
     const auto message = socket.next_message<wire::EventsMessage>();
-    EXPECT_EQ(message.event_count(), 3000U) << "a cut entry is sent in two messages";
+    EXPECT_EQ(message.entry.event_count(), 3000U) << "a cut entry is sent in two messages";
     EXPECT_EQ(message.first_offsets, std::vector<Offset>{Offset{first}});
   }
 }
@@ -180,8 +179,8 @@ TEST(WebSocketBin, EventsOfOtherTopicsAndKeysAreCutOut) {
   EXPECT_NE(message.entry.time_ms(), 0U);
   const auto placed = wire::placed_events(message);
   ASSERT_EQ(placed.size(), 2U);
-  EXPECT_EQ(placed[0], (wire::PlacedEvent{0, Offset{0}, Position{1}}));
-  EXPECT_EQ(placed[1], (wire::PlacedEvent{1, Offset{2}, Position{4}}));
+  EXPECT_EQ(placed[0], (wire::PlacedEvent{Offset{0}, Position{1}}));
+  EXPECT_EQ(placed[1], (wire::PlacedEvent{Offset{2}, Position{4}}));
   EXPECT_EQ(message.entry.event(1).body, "two");
 }
 

@@ -112,14 +112,13 @@ def binary_events(message: bytes) -> Iterator[tuple[Any, ...]]:
     columns = [topics, *(entry.blobs(field, count) for field in (2, 6, 8, 10)), entry.names(12, count)]
     owners = entry.vector(14, "I")
     headers = list(zip(owners, entry.names(15, len(owners)), entry.blobs(17, len(owners))))
-    runs = [divmod(run, 1 << 32) for run in body.vector(1, "Q")] or [(count, 0)]
     next_offsets = dict(zip(entry.strings(4), body.vector(3, "Q")))
     positions, offsets = body.vector(4, "Q"), body.vector(5, "Q")
-    for n, ordinal in enumerate(first + k for length, first in runs for k in range(length)):
-        place = (positions[n], offsets[n]) if positions else (body.u64(2) + n, next_offsets[topics[ordinal]])
-        next_offsets[topics[ordinal]] += 1
-        own_headers = [header[1:] for header in headers if header[0] == ordinal]
-        yield (*place, entry.u64(0), *(column[ordinal] for column in columns), own_headers)
+    for n in range(count):
+        place = (positions[n], offsets[n]) if positions else (body.u64(2) + n, next_offsets[topics[n]])
+        next_offsets[topics[n]] += 1
+        own_headers = [header[1:] for header in headers if header[0] == n]
+        yield (*place, entry.u64(0), *(column[n] for column in columns), own_headers)
 
 
 def read_websocket(broker: Broker, path: str, protocol: str) -> list[Any]:

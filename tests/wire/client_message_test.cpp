@@ -45,7 +45,11 @@ std::string ack_bytes() {
   return out;
 }
 std::vector<PlacedEvent> uneven_places() {
-  return {{1, Offset{3}, Position{9}}, {2, Offset{10}, Position{15}}, {4, Offset{4}, Position{20}}};
+  return {{Offset{7}, Position{8}},
+          {Offset{3}, Position{9}},
+          {Offset{10}, Position{15}},
+          {Offset{11}, Position{16}},
+          {Offset{4}, Position{20}}};
 }
 std::string events_bytes(const std::vector<PlacedEvent>& placed) {
   std::string out;
@@ -103,24 +107,22 @@ TEST(ClientMessage, AnAckOfAnotherRequestIsRefused) {
 
 TEST(ClientMessage, WholeEntriesNeedNoColumns) {
   const PublishView entry = request_of(kTopics);
-  const std::vector<PlacedEvent> placed = {{0, Offset{7}, Position{100}},
-                                           {1, Offset{3}, Position{101}},
-                                           {2, Offset{8}, Position{102}},
-                                           {3, Offset{9}, Position{103}},
-                                           {4, Offset{4}, Position{104}}};
+  const std::vector<PlacedEvent> placed = {{Offset{7}, Position{100}},
+                                           {Offset{3}, Position{101}},
+                                           {Offset{8}, Position{102}},
+                                           {Offset{9}, Position{103}},
+                                           {Offset{4}, Position{104}}};
   const EventsMessage message = events_message(5, entry, placed);
   EXPECT_TRUE(message.positions.empty());
   EXPECT_TRUE(message.offsets.empty());
-  EXPECT_EQ(message.runs.size(), 1U);
   EXPECT_EQ(placed_events(message), placed);
 }
 
-TEST(ClientMessage, PartsOfAnEntryKeepTheirPlaces) {
+TEST(ClientMessage, EventsWithHolesKeepTheirPlaces) {
   const auto message = decode_client(tight(events_bytes(uneven_places())));
   ASSERT_TRUE(message) << message.error().text;
   const auto& events = std::get<EventsMessage>(*message);
   EXPECT_EQ(events.sid, 5U);
-  EXPECT_EQ(events.runs, (std::vector<OrdinalRun>{{1, 2}, {4, 1}}));
   EXPECT_EQ(placed_events(events), uneven_places());
   EXPECT_EQ(events.entry.event(4).body, "body of id-4");
 }
@@ -151,8 +153,9 @@ TEST(ClientMessage, DamagedAnywhereNothingIsReadOutside) {
       if (const auto* ack = std::get_if<AckMessage>(&*message)) { static_cast<void>(results_of(*ack, request)); }
       const auto* const events = std::get_if<EventsMessage>(&*message);
       if (events == nullptr) { continue; }
-      for (const PlacedEvent& placed : placed_events(*events)) {
-        EXPECT_LE(events->entry.event(placed.ordinal).body.size(), damaged.size());
+      const std::size_t count = placed_events(*events).size();
+      for (std::uint32_t ordinal = 0; ordinal < count; ++ordinal) {
+        EXPECT_LE(events->entry.event(ordinal).body.size(), damaged.size());
       }
     }
   }
@@ -166,15 +169,6 @@ TEST(ClientMessage, BrokenRulesAreRefused) {
   };
   const EventsMessage good = events_message(5, request_of(kTopics), uneven_places());
   ASSERT_FALSE(refused(good));
-  EventsMessage outside = good;
-  outside.runs = {{1, 2}, {5, 1}};
-  EXPECT_TRUE(refused(outside));
-  EventsMessage wrapping = good;
-  wrapping.runs = {{1, 2}, {4, 0xffff'ffffU}};
-  EXPECT_TRUE(refused(wrapping));
-  EventsMessage falling = good;
-  falling.runs = {{4, 1}, {1, 2}};
-  EXPECT_TRUE(refused(falling));
   EventsMessage short_column = good;
   short_column.positions.pop_back();
   EXPECT_TRUE(refused(short_column));

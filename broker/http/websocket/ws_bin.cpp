@@ -83,16 +83,11 @@ bool is_whole_entry(std::span<const ReadEvent> events) {
 }
 
 void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events) {
-  const wire::PublishView& entry = *events.front().entry;
   std::vector<wire::PlacedEvent> placed;
   placed.reserve(events.size());
-  for (const ReadEvent& event : events) { placed.push_back({event.ordinal, event.offset, event.position}); }
-  if (is_whole_entry(events)) {
-    wire::append_events(out, wire::events_message(sid, entry, placed));
-    return;
-  }
-  for (std::uint32_t ordinal = 0; wire::PlacedEvent & event : placed) { event.ordinal = ordinal++; }
-  wire::append_events(out, wire::events_message(sid, copy_out(events), placed));
+  for (const ReadEvent& event : events) { placed.push_back({event.offset, event.position}); }
+  wire::PublishView entry = is_whole_entry(events) ? *events.front().entry : copy_out(events);
+  wire::append_events(out, wire::events_message(sid, std::move(entry), placed));
 }
 
 /// The events at the front that are from one entry, and of one time: packed events of many entries share
