@@ -123,7 +123,7 @@ std::expected<Match, Problem> admit(Request& request, Connection& connection, co
     return std::unexpected(unsupported_coding(coding.error()));
   }
   auto match = find_route(request);
-  // What an earlier release has stored under such a name can still be read and removed.
+  // The core refuses it too, but sees no dry run. What an earlier release has stored so can be read and removed.
   const bool may_store = request.method == Method::put || request.method == Method::post;
   if (match && may_store && values::is_credential(match->name)) {
     return std::unexpected(problem_of(bad_request(std::string(values::kCredentialAsName))));

@@ -132,6 +132,7 @@ class SecretAsName(unittest.TestCase):
         for secret in self.secrets:
             self.assertEqual(ask("PUT", f"/v1/revocations?subject={secret}", '{"for":"1h"}').status, 400)
             self.assertEqual(ask("PUT", f"/v1/groups/{secret}", '{"pattern":"t"}').status, 400)
+            self.assertEqual(ask("PUT", f"/v1/topics/{secret}?dry_run=true", "{}").status, 400)
             self.assertEqual(ask("POST", f"/v1/events/{secret}", "1").status, 400)
             self.assertEqual(ask("DELETE", f"/v1/tokens/{secret}").status, 400)
             self.assertEqual(ask("DELETE", f"/v1/topics/{secret}").status, 404)
