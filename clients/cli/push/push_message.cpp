@@ -172,9 +172,8 @@ void add_stored_headers(client::Headers& headers, const EventMetadata& metadata)
   for (const auto& header : metadata.headers) {
     const std::string name = client::percent_encode(header.key(), client::Slash::escape);
     const std::string value = client::text_or(metadata.headers, header.key());
-    headers.emplace_back(name == "traceparent" ? name : "Weir-H-" + name, printable_ascii(value, ""));
-    // Earlier releases sent it only as Weir-H-tracestate.
-    if (name == "tracestate") { headers.emplace_back(name, printable_ascii(value, "")); }
+    const bool is_standard = name == "traceparent" || name == "tracestate";
+    headers.emplace_back(is_standard ? name : "Weir-H-" + name, printable_ascii(value, ""));
   }
 }
 

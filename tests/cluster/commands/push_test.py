@@ -56,6 +56,7 @@ class OneBroker(Pushing):
         self.push(endpoint.url)
         self.wait_until_finished()
         self.assertEqual({name: endpoint.requests[0].headers[name] for name in TRACE}, TRACE)
+        self.assertNotIn("weir-h-tracestate", endpoint.requests[0].headers)
 
     def test_cloud_events_are_those_that_a_read_returns(self) -> None:
         client = self.cluster.brokers[0].client
