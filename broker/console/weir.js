@@ -23,6 +23,8 @@ const kReadsState = /^\/v1\/(events|ids|topics|groups|transactions|tokens|revoca
 
 /** An answer other than the wished one. */
 export class Refusal extends Error {
+  /** The token was right, but has expired. */
+  isExpired = false;
   /** @param {string} message @param {number} status  0: there was no answer */
   constructor(message, status) {
     super(message);
@@ -132,11 +134,12 @@ export class Weir {
         this.#changed();
       }
       if (response.ok) return {status: response.status, headers: response.headers, text: await response.text()};
+      const isExpired = await response.clone().json().then((problem) => "expired" in problem).catch(() => false);
       const why = await reason(response);
       // A refusal of another token than the login's says nothing about the login.
       const isOfLogin = token === this.#store.token && !headers.Authorization;
       if (response.status === 401 && isOfLogin) this.#askForToken(token === "" ? this.why : why.split(";")[0]);
-      throw new Refusal(why, response.status);
+      throw Object.assign(new Refusal(why, response.status), {isExpired});
     } catch (error) {
       throw error instanceof Refusal ? error : new Refusal("the broker does not answer", 0);
     } finally {

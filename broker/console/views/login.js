@@ -21,7 +21,7 @@ export function start(root, weir) {
       await weir.logIn(text);
     } catch (error) {
       const {message} = /** @type {Error} */ (error);
-      const isUnknown = error instanceof Refusal && error.status === 401 && !message.startsWith("the token expired");
+      const isUnknown = error instanceof Refusal && error.status === 401 && !error.isExpired;
       say(said, isUnknown ? "The broker does not know this token." : `Not logged in: ${message.split(";")[0]}.`);
     }
   };
