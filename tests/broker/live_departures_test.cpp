@@ -49,7 +49,7 @@ TEST(Departures, ALaggingNodeShedsGraduallyAndOnlyIfAnotherIsReady) {
 TEST(Departures, OnlyReadyVotersAreDestinationsUnlessThisNodeStops) {
   NodeStatus status;
   status.node = raft::NodeId{1};
-  const auto add = [&status](std::optional<wire::Readiness> readiness) -> MemberStatus& {
+  const auto add = [&status](wire::Readiness readiness) -> MemberStatus& {
     MemberStatus& added = status.members.emplace_back();
     added.node = raft::NodeId{status.members.size()};
     added.http_address = "n" + std::to_string(status.members.size());
@@ -63,7 +63,7 @@ TEST(Departures, OnlyReadyVotersAreDestinationsUnlessThisNodeStops) {
   EXPECT_THAT(ready_members(status), testing::IsEmpty());
   EXPECT_THAT(members_for_drain(status), testing::ElementsAre("n3"));
   add(wire::Readiness::ready);
-  add(std::nullopt);
+  add(wire::Readiness::ready);
   EXPECT_THAT(members_for_drain(status), testing::ElementsAre("n5", "n6"));
 }
 

@@ -56,7 +56,7 @@ struct MemberStatus {
   std::string kafka_address = {};      ///< of this node and connected members; empty = none
   bool is_foreign = false;             ///< a node of another cluster responds at its address
   /// As it says itself.
-  std::optional<wire::Readiness> readiness = {};
+  wire::Readiness readiness = wire::Readiness::ready;
   std::optional<raft::SnapshotProgress> snapshot = {};  ///< that it receives; known to itself and to the leader
 };
 

@@ -30,7 +30,7 @@ constexpr LeavingTime kAfterOpening{.earliest = milliseconds(5'000), .spread = m
 Destinations ready_members(const NodeStatus& status) {
   Destinations members;
   for (const MemberStatus& member : status.members) {
-    const bool is_ready = member.readiness.value_or(wire::Readiness::ready) == wire::Readiness::ready;
+    const bool is_ready = member.readiness == wire::Readiness::ready;
     if (member.node != status.node && member.kind == wire::MemberKind::voter && is_ready &&
         !member.http_address.empty()) {
       members.push_back(member.http_address);

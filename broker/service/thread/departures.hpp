@@ -15,7 +15,7 @@ namespace weir::broker {
 /// HTTP addresses of other members.
 using Destinations = std::vector<std::string>;
 
-/// The other voters that are ready, or too old to say so.
+/// The other voters that are ready.
 [[nodiscard]] Destinations ready_members(const NodeStatus& status);
 /// The same. If there are none, the leader or any other member, as this node is going to stop.
 [[nodiscard]] Destinations members_for_drain(const NodeStatus& status);
