@@ -103,7 +103,7 @@ void RemovalSearch::begin(const SearchPtr& search) {
   search->plan.change.removal.has_details = has_details;
   search->plan.change.removal.checks_keys = !has_details && keeps_latest_events(state_, *topic);
   // The table fills up to its last row. Once it is full, apply refuses the next event.
-  const std::size_t room = kRemovedEventsMax - state_.tables().removed_events.rows().size();
+  const std::size_t room = kRemovedEventsMax - state_.tables().removed_events.live_count();
   if (!query.is_dry_run) { search->events_max = std::clamp<std::size_t>(room, 1, query.events_max); }
   if (at.stage != RemovalStage::copies) {
     return filter != nullptr ? resume(search) : begin_at(search, std::get<RemovalQuery::ByOffset>(query.events));

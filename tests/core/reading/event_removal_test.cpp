@@ -326,6 +326,36 @@ TEST(RemovalCosts, RowsBelowAFloorGoInSteps) {
   EXPECT_EQ(table.rows().size(), 10U);
 }
 
+TEST(RemovalCosts, AFullTableHasRoomOnceATopicIsDeletedAndItsRowsGoInSteps) {
+  constexpr std::size_t kRowsPerStep = 1'000;
+  Applying log;
+  log.looks = kRowsPerStep;
+  log.apply(level_entry(wire::Level::selected_removals));
+  const Request request{.events = std::vector<Event>(kRowsPerStep)};
+  for (std::uint64_t offset = 0; offset < kRemovedEventsMax; offset += kRowsPerStep) {
+    log.publish({request});
+    wire::TopicChange page{.topic = "t", .action = wire::TopicAction::remove_events, .settings = {}};
+    for (std::uint64_t each = offset; each < offset + kRowsPerStep; ++each) {
+      page.removal.events.push_back({.position = Position{each + 1}, .offset = Offset{each}});
+    }
+    log.change(page);
+  }
+  log.publish({{.events = {{.topic = "other"}}}});
+  wire::TopicChange one_more{.topic = "other", .action = wire::TopicAction::remove_events, .settings = {}};
+  one_more.removal.events.push_back({.position = Position{kRemovedEventsMax + 1}, .offset = Offset{0}});
+  ASSERT_EQ(outcome(log.change(one_more)), "quota(0)");
+
+  const RemovedEvents& table = log.state.tables().removed_events;
+  std::size_t pauses = 0;
+  log.between = [&pauses] { ++pauses; };
+  const wire::TopicChange deletion{.topic = "t", .action = wire::TopicAction::remove, .settings = {}};
+  const Applied applied = log.apply(topic_entry({deletion, one_more}));
+  EXPECT_EQ(std::get<wire::TopicChanged>(applied.outcomes.back()).removed_count, 1U);
+  EXPECT_GE(pauses, kRemovedEventsMax / kRowsPerStep);
+  EXPECT_EQ(table.rows().size(), 1U);
+  EXPECT_EQ(table.live_count(), 1U);
+}
+
 TEST(RemovalCosts, ByAFilterAreThoseOfItsRead) {
   if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
   const EventFilter filter{.sources = {"erika"}};

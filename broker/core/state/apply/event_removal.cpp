@@ -70,7 +70,7 @@ struct Going {
 
 [[nodiscard]] std::optional<wire::Refused> check_removal(const EntryScope& scope, const wire::EventRemoval& removal,
                                                          const std::vector<Going>& going) {
-  RemovedEvents& removed = scope.tables.removed_events;
+  const RemovedEvents& removed = scope.tables.removed_events;
   if (removal.last_removal && *removal.last_removal != removed.last_entry()) {
     return wire::refusal(wire::RefusalKind::moved_on, "another removal came first; nothing was removed, try again");
   }
@@ -81,9 +81,7 @@ struct Going {
     }
     ++rows;
   }
-  const auto fits = [&] { return removed.rows().size() + rows <= kRemovedEventsMax; };
-  // An earlier change of this entry may have removed a topic.
-  if (fits() || (removed.resume_dropping(SIZE_MAX) && fits())) { return std::nullopt; }
+  if (removed.live_count() + rows <= kRemovedEventsMax) { return std::nullopt; }
   return wire::refusal(wire::RefusalKind::quota, "at most " + std::to_string(kRemovedEventsMax) +
                                                      " removed events can await their erasure; nothing was removed: "
                                                      "run `weir purge`, and try again");

@@ -102,9 +102,7 @@ constexpr Lifecycle kHeaderSizesLifecycle = goes_with_topic(drop_header_sizes);
 
 void drop_removed_events(const EndingTopic& topic) {
   if (topic.tables.removed_events.empty()) { return; }
-  for (const TopicId each : partitions_of(topic)) {
-    topic.tables.removed_events.drop_before(each, Offset{kNumberLimit});
-  }
+  for (const TopicId each : partitions_of(topic)) { topic.tables.removed_events.drop_all(each); }
 }
 constexpr Lifecycle kRemovedEventsLifecycle = goes_with_topic(drop_removed_events);
 

@@ -8,6 +8,7 @@
 #include "broker/core/state/saving/schema_row.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
+#include "values/number.hpp"
 
 namespace weir::broker {
 namespace {
@@ -54,7 +55,11 @@ void RemovedEvents::erase(Position position) {
   if (row == rows_.end()) { return; }
   const auto own = by_topic_.find(row->second.topic);
   own->second.erase(position);
-  if (own->second.empty()) { by_topic_.erase(own); }
+  if (deleted_.contains(own->first)) { --deleted_count_; }
+  if (own->second.empty()) {
+    deleted_.erase(own->first);
+    by_topic_.erase(own);
+  }
   toggle(position, row->second);
   rows_.erase(row);
 }
@@ -76,6 +81,13 @@ void RemovedEvents::erase_within(Position after, Position last) {
 
 void RemovedEvents::drop_before(TopicId topic, Offset floor) {
   if (by_topic_.contains(topic)) { floors_.emplace_back(topic, floor); }
+}
+
+void RemovedEvents::drop_all(TopicId topic) {
+  const auto own = by_topic_.find(topic);
+  if (own == by_topic_.end() || !deleted_.insert(topic).second) { return; }
+  deleted_count_ += own->second.size();
+  floors_.emplace_back(topic, Offset{kNumberLimit});
 }
 
 bool RemovedEvents::resume_dropping(std::size_t budget) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -33,6 +34,8 @@ class RemovedEvents {
   [[nodiscard]] const ByTopic& by_topic() const { return by_topic_; }
   [[nodiscard]] bool empty() const { return rows_.empty(); }
   [[nodiscard]] bool contains(Position position) const { return rows_.contains(position); }
+  /// Without the rows of deleted topics, which resume_dropping() has yet to take.
+  [[nodiscard]] std::size_t live_count() const { return rows_.size() - deleted_count_; }
   /// Those in (after, last].
   [[nodiscard]] wire::PositionSet within(Position after, Position last) const;
   /// Every event that was removed from a compacted topic had been replaced up to here.
@@ -50,6 +53,8 @@ class RemovedEvents {
   void erase_within(Position after, Position last);
   /// The floor of this partition has risen. resume_dropping() must finish before the entry is applied.
   void drop_before(TopicId topic, Offset floor);
+  /// Likewise for a partition that was deleted. It gets no row in the rest of the entry.
+  void drop_all(TopicId topic);
   /// False: `budget` did not suffice.
   [[nodiscard]] bool resume_dropping(std::size_t budget);
 
@@ -70,6 +75,8 @@ class RemovedEvents {
   Position replaced_to_;
   raft::Index last_entry_;
   std::vector<std::pair<TopicId, Offset>> floors_;  ///< below which rows are yet to be dropped
+  std::set<TopicId> deleted_;                       ///< given to drop_all(), and not yet without rows
+  std::size_t deleted_count_ = 0;                   ///< their rows
   std::uint64_t digest_ = 0;
   std::string saved_;  ///< what save() wrote at the last begin_saving()
   bool is_saved_ = false;
