@@ -4,11 +4,14 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <expected>
 #include <memory>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "broker/core/history/read/pack_reads.hpp"
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "broker/core/state/query/id_prefetch.hpp"
 #include "tests/support/core/packed_node.hpp"
@@ -177,6 +180,27 @@ TEST(PrefetchOfANode, GetsTheRowsOfPacksInParts) {
   EXPECT_EQ(firsts.size(), kTenants);
   EXPECT_TRUE(std::ranges::is_sorted(firsts));
   EXPECT_EQ(on.publish(batch_of_tenant(4)), "0@5d");
+}
+
+// OwnRepeats looks for an earlier try of one request, under a key that any number of tenants may have used.
+TEST(PrefetchOfANode, ForItsOwnRetryKeepsNoRowOfAnotherRequest) {
+  PackedNode on;
+  constexpr std::uint64_t kTenants = 6;
+  for (std::uint64_t tenant = 0; tenant < kTenants; ++tenant) { on.publish(batch_of_tenant(tenant)); }
+  on.pack_all();
+  TurnsAtOnce turns;
+  NoBucket bucket(on.state(), on.disk());
+  PackReads packs(on.state(), on.disk(), bucket.link, turns, 0, {});
+  const auto rows_kept_for = [&](std::uint64_t request_number) {
+    const PackedName key{.hash = hash_of_batch("1001"), .topic = {}, .source = {}, .id = "1001"};
+    std::optional<PackedIds> kept;
+    packs.ids_of_request({key}, request_number,
+                         [&kept](const std::expected<PackedIds, ReadError>& found) { kept = found.value(); });
+    on.settle();
+    return kept.value()[key.hash].size();
+  };
+  EXPECT_EQ(rows_kept_for(0), kTenants) << "none of them was forwarded, so all have this number";
+  EXPECT_EQ(rows_kept_for(7), 0U);
 }
 
 }  // namespace
