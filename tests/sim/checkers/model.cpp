@@ -29,6 +29,7 @@ void Model::check(const std::string& name, const broker::LocalState& state) {
   if (erasure_at_ == applied_index_) { check_erased_keys(name, state); }
   check_kafka(name, state);
   check_endings(name, state);
+  check_refused_puts(name, state);
 }
 
 void Model::apply_content(const raft::Entry& entry) {

@@ -302,6 +302,7 @@ class Model {
 
   // --- retention and packs (model_retention.cpp)
   void apply(const wire::RetainEntry& entry);
+  void check_refused_puts(const std::string& name, const broker::LocalState& state);
   void check_floor(const Topic& topic, const wire::Floor& floor);
   void check_floor_bytes(const Topic& topic, const wire::Floor& floor);
   /// Whether one of the limits removes the event. `bytes`: what the topic has from the event's entry on.
@@ -351,6 +352,7 @@ class Model {
   raft::Index misplaced_at_;
   std::map<std::string, raft::Index> compared_at_;  ///< by node
   broker::RetentionLimits default_limits_;
+  std::set<std::string> with_refused_put_;  ///< topics whose last PUT left out too much
   raft::Index applied_index_;
   std::uint64_t time_ms_ = 0;
   wire::Level level_ = wire::Level::first;

@@ -179,6 +179,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (change.partitions != 0 && change.partitions < partition_count(change.topic)) { continue; }
       if (change.omitted.slots != 0 && topics_.contains(change.topic) &&
           omits_too_much(change, settings_of(change.topic).back())) {
+        with_refused_put_.insert(change.topic);
         continue;
       }
       // Only an event brings an expired topic back with its own `expire`. A PUT creates it with the settings it names.
@@ -188,6 +189,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       if (change.partitions != 0) { topic.partitions = change.partitions; }
       if (change.settings.expire_ms) { topic.expire_ms = change.settings.expire_ms; }
       topic.settings.push_back(change.settings);
+      with_refused_put_.erase(change.topic);
       ids_.set(change.topic, change.settings);
       if (!ids_.outlives_retention(change.topic)) { with_outlived_ids_.erase(change.topic); }
     } else if (const auto known = topics_.find(change.topic); known != topics_.end() && !known->second.is_removed) {
@@ -197,6 +199,17 @@ void Model::apply(const wire::TopicEntry& entry) {
       follow_floors();
     }
   }
+}
+
+/// check_floor() would not notice a setting that was reset, as it accepts a floor by any earlier settings.
+void Model::check_refused_puts(const std::string& name, const broker::LocalState& state) {
+  const auto is_changed = [&](const std::string& topic) {
+    const auto known = state.topics().find_live(topic);
+    return known && state.topics()[*known].own_settings().in_order() != settings_of(topic).back().in_order();
+  };
+  const auto changed = std::ranges::find_if(with_refused_put_, is_changed);
+  if (changed == with_refused_put_.end()) { return; }
+  verdict_.fail(name + " has reset a setting of " + *changed + " that a PUT left out");
 }
 
 /// The removal of a topic that does not exist fails anyway.
@@ -218,6 +231,7 @@ void Model::remove_topic(const std::string& name, Topic& topic, broker::LossCaus
   topic.is_closed = false;
   topic.since_ms = time_ms_;
   topic.settings.emplace_back();
+  with_refused_put_.erase(name);
   if (!has_survivors) { topic.expire_ms.reset(); }
   with_outlived_ids_.erase(name);
   topic.timers.clear();
