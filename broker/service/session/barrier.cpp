@@ -34,7 +34,11 @@ boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(std::s
   auto passed = co_await pass_barrier(thread, timeout_ms);
   if (passed || passed.error().kind == FailureKind::older_members) { co_return passed; }
   status = co_await thread->gateway().call(&Node::status);
-  if (!status.leader) { co_return passed; }
+  if (!status.leader) {
+    // Not even stale reads get the checkpoint: it may be weeks older than a token, a revocation or a removal.
+    passed.error().detail += "; if the majority is lost, run weir recover on a copy of this node's data to read it";
+    co_return passed;
+  }
   co_return std::unexpected(behind(status.name + " has just started and is applying its log, at entry " +
                                    std::to_string(status.applied_index.value) + " of " +
                                    std::to_string(status.last_index.value) + "; retry, or ask another node"));

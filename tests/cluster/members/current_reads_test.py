@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from broker_client import BrokerClient, Stream
-from cluster import Cluster, binary, wait_until
+from cluster import Cluster, binary, spawn, wait_until
 from manual import blocks
 
 TOPIC = "orders/new"
@@ -70,7 +70,7 @@ class CurrentReads(unittest.TestCase):
 
         server = ["--server", last.http_address]
         self.assertEqual(run("get", TOPIC, "1", "--timeout", "1", *server).returncode, 3, "not 1, for no such event")
-        (commands,) = blocks("guides/backup.md", "The last member")
+        commands, for_a_copy = blocks("guides/backup.md", "The last member")
         others = [["key", "get", TOPIC, "--stale"], ["topic", "ls", "--stale"], ["group", "info", "g", "--stale"]]
         ran = [run(*words, *server) for words in [shlex.split(line)[1:] for line in commands.splitlines()] + others]
         for each in ran:
@@ -81,6 +81,25 @@ class CurrentReads(unittest.TestCase):
             self.assertEqual(done.returncode, 0, done)
             restored.start_all()
             self.assertEqual([event["data"] for event in restored.wait_for_leader().client.events(TOPIC)], ["kept"])
+
+        last.restart()
+        wait_until(last.status, 30, "it has restarted")
+        stale = f"/v1/events/{TOPIC}?consistency=stale&timeout=100ms"
+        wait_until(lambda: b"weir recover" in last.client.get(stale).body, 30, "a refusal that names the way out")
+        last.kill()
+        (cluster.folder / "last.backup").unlink()
+        with Cluster(1, start=False) as beside:
+            copy = beside["n1"]
+            copy.name = last.name
+            places = {"/var/lib/weir": str(last.data), "copy": str(copy.data), "n1": last.name, "weir": binary()}
+            places |= {"127.0.0.1:7500": copy.http_address, "127.0.0.1:7501": copy.raft_address}
+            *before, serve = ([places.get(word, word) for word in line.split()] for line in for_a_copy.splitlines())
+            for words in before:
+                subprocess.run(words, capture_output=True, check=True)
+            copy.process = spawn(serve, copy.log, copy.env)
+            beside.wait_for_leader()
+            ran = [run(*shlex.split(line)[1:], "--server", copy.http_address) for line in commands.splitlines()]
+            self.assertEqual(([each.returncode for each in ran], ran[0].stdout), ([0, 0], f"{TOPIC} 0 a kept\n"), ran)
 
 
 if __name__ == "__main__":
