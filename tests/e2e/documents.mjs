@@ -11,7 +11,7 @@ import WebSocket from "ws";
 const address = process.argv[2];
 const base = `http://${address}`;
 const json = async (path) => (await fetch(base + path)).json();
-const epoch = (await json("/v1/cluster")).epoch;
+const { epoch, cluster_id: clusterId } = await json("/v1/cluster");
 const wrong = [];
 const check = (holds, text) => {
   if (!holds) wrong.push(text);
@@ -26,7 +26,7 @@ const LAST = [
 ];
 const WITH_TOKEN = ["tokens", "head_tokens", "session_begin", "session_end", "token_remove"];
 // Nearly every operation takes these, so they go with every request.
-const COMMON = ["Weir-Request-Id", "Prefer"];
+const COMMON = ["Weir-Request-Id", "Weir-Cluster", "Prefer"];
 const isAlwaysSent = (parameter) => parameter.required || COMMON.includes(parameter.name);
 // Parameters that are valid only together with others.
 const NEXT = { next_lease: ["next"], claim_id: ["next"], max_bytes: ["next"], data: ["next"] };
@@ -93,7 +93,7 @@ const REFUSED = {
 };
 
 const escaped = (name) => encodeURIComponent(String(name).replaceAll("~", "~0").replaceAll("/", "~1"));
-const filled = (text) => text.replaceAll("e22qpnbaw", epoch);
+const filled = (text) => text.replaceAll("e22qpnbaw", epoch).replace(/^0123456789abcdef$/, clusterId);
 
 /** A validator for the schema at this place of a document. */
 function schemaAt(ajv, document, ...steps) {

@@ -110,6 +110,7 @@ std::string parameters_json(const Route& rule) {
   if (rule.honours(kExpect)) { names.emplace_back("expect_header"); }
   if (rule.honours(kDelay)) { names.emplace_back("delay_header"); }
   names.emplace_back("request_id");
+  names.emplace_back("cluster_header");
   if (rule.is(kByLeader)) { names.emplace_back("prefer"); }
   if (rule.method == Method::delete_) { names.emplace_back("call_id"); }
   if (rule.is(kReadsState)) { names.emplace_back("consistency"); }
