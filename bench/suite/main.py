@@ -18,8 +18,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, programs, rates, removal, scale
-from . import short, start, sustained, tables
+from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, programs, rates, reads, removal
+from . import scale, short, start, sustained, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -28,6 +28,7 @@ BENCHMARKS = (
     rates.RATES,
     rates.COSTS,
     mixed.MIXED,
+    reads.READS,
     live.LIVE,
     sustained.SUSTAINED,
     sustained.FLOOD,

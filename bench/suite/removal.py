@@ -16,6 +16,7 @@ SHORT, REMOVALS, PAGES, BATCH = 1000, 200, 200, 1000
 NEARBY, SPREAD = "a removal nearby, µs", "anywhere, µs"
 PAGE, PUBLISHING = "a page of another topic, µs", f"publishing, {RATE}"
 WITHOUT, WITH = "none", "waiting"
+READ, REMOVAL, SELECTED = "a read", "a removal", 10
 FAST_DISK = {"WEIR_DURABILITY": "os"}
 
 
@@ -52,9 +53,9 @@ def write_chat(node: Broker, events: int) -> None:
                 raise Failed("a batch was refused")
 
 
-def remove_chat(node: Broker, events: int) -> None:
+def remove_chat(node: Broker, events: int, selector: str = "key=ann") -> None:
     after = ""
-    while step := ask(node.client, "DELETE", f"/v1/events/chat?key=ann{after}").json().get("next"):
+    while step := ask(node.client, "DELETE", f"/v1/events/chat?{selector}{after}").json().get("next"):
         after = f"&after={step}"
     if node.metrics()["weir_removed_events"] < events:
         raise Failed("not all events were removed")
@@ -73,14 +74,29 @@ def beside(trial: Trial) -> Rows:
         yield row, {PAGE: median(pages), PUBLISHING: published[RATE], CPU: published[CPU]}
 
 
+def by_filter(trial: Trial) -> Rows:
+    """The read comes first in every round, as the removal leaves it nothing to find."""
+    selector = "header=subject:ann"
+    with Testbed(trial, 1, NO_PACKS | FAST_DISK) as bed:
+        (node,) = bed
+        for _ in range(SELECTED):
+            bed.fill(trial.options.events // SELECTED, "--protocol bin --batch 1000 --no-ids --topic chat --payload 16")
+            node.client.request("POST", "/v1/events/chat", "1", {"Weir-H-Subject": "ann"})
+        yield READ, {"ms": median(microseconds(node, "GET", f"/v1/events/chat?{selector}") for _ in range(3)) / 1000}
+        began = time.monotonic()
+        remove_chat(node, SELECTED, selector)
+        yield REMOVAL, {"ms": (time.monotonic() - began) * 1000}
+
+
 def tables(options: Namespace) -> list[Table]:
     def sizes(packing: dict[str, str]) -> list[Step]:
         return [single(f"{events:,}", partial(by_offset, events, packing)) for events in (SHORT, options.events)]
 
-    others = [Step([WITHOUT, WITH], beside)]
+    others, filtered = [Step([WITHOUT, WITH], beside)], [Step([READ, REMOVAL], by_filter)]
     return [
         Table("log", "events in the log", sizes(NO_PACKS), relative=[NEARBY, SPREAD]),
         Table("packs", "events in packs", sizes(PACK_SOON), relative=[NEARBY, SPREAD]),
+        Table("filter", "by a header", filtered, relative=["ms"], first_binary_only=True),
         Table("others", f"{options.waiting:,} removals", others, relative=[PAGE, PUBLISHING, CPU], upright=True),
     ]
 

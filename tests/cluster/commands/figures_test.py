@@ -112,8 +112,15 @@ class Figures(unittest.TestCase):
             self.assertEqual([one["requests for an fsync"] > 0 for (one,) in rows.values()], [True, True])
 
     def test_removal(self):
-        rows = self.take("removal", "--waiting", "2000", "--only", "waiting")[1]["others"]
-        self.assertGreater(rows["waiting"][0]["publishing, events/s"], 0)
+        tables = self.take("removal", "--waiting", "2000", "--events", "1000", "--only", "waiting", "--only", "filter")[
+            1
+        ]
+        self.assertGreater(tables["others"]["waiting"][0]["publishing, events/s"], 0)
+        self.assertEqual(list(tables["filter"]), ["a read", "a removal"])
+
+    def test_reads(self):
+        (one,) = self.take("reads", "--only", "the follower")[1]["reads"]["a flood through the follower"]
+        self.assertGreater(one["p50 ms"], 0)
 
     def test_a_rare_topic_fetches_only_its_own_blocks_from_the_bucket(self):
         ((one,),) = self.take("bucket", "--only", "rare", "--read-mib", "16", "--latency", "0")[1]["rare"].values()
