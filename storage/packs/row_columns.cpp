@@ -107,6 +107,12 @@ void visit_handle(auto& columns, unsigned first, auto& handle) {
   columns.delta(static_cast<Column>(first + 3), handle.checksum);
 }
 
+/// What the rows of both directories have in common.
+bool is_valid_slice(const auto& slice) {
+  return are_names(slice.topic) && slice.count > 0 &&
+         are_numbers(slice.first_offset.value, slice.last_offset.value, slice.count, slice.first_row);
+}
+
 template <>
 struct Layout<Slice> {
   static constexpr Column kEnd{19};
@@ -126,9 +132,7 @@ struct Layout<Slice> {
     columns.delta(Column{32}, slice.timestamps_below);
   }
   static bool is_valid(const Slice& slice) {
-    return are_names(slice.topic) && slice.count > 0 &&
-           are_numbers(slice.first_offset.value, slice.last_offset.value, slice.first_position.value,
-                       slice.last_position.value, slice.count, slice.first_row);
+    return is_valid_slice(slice) && are_numbers(slice.first_position.value, slice.last_position.value);
   }
 };
 
@@ -149,9 +153,7 @@ struct Layout<IdSlice> {
     visit_handle(columns, 11, slice.block);
   }
   static bool is_valid(const IdSlice& slice) {
-    return are_names(slice.topic) && slice.count > 0 &&
-           are_numbers(slice.first_index.value, slice.last_index.value, slice.first_offset.value,
-                       slice.last_offset.value, slice.count, slice.first_row);
+    return is_valid_slice(slice) && are_numbers(slice.first_index.value, slice.last_index.value);
   }
 };
 
