@@ -12,6 +12,8 @@ from .testbed import EXTRA_BOUND_S, RATE, Testbed, figures_of, generate
 
 SENT_AGAIN = 1000
 JSON_BYTES = 200
+# With the default of 1 GiB, weir would pack little or nothing in the first minute.
+SHORT_LOG = {"WEIR_PACK_LOG_BYTES": "128MiB"}
 WEIRS = {
     "weir, 3 nodes, weir.bin.v1 in batches of up to 100": "bin",
     "weir, 3 nodes, weir.json.v1, one event per message": "ws",
@@ -19,12 +21,14 @@ WEIRS = {
 
 
 @contextmanager
-def publisher(trial: Trial, broker: str | peers.Peer) -> Iterator[Callable[[int, str], Run]]:
+def publisher(
+    trial: Trial, broker: str | peers.Peer, env: dict[str, str] | None = None
+) -> Iterator[Callable[[int, str], Run]]:
     """Starts a peer, or weir for a protocol. Yields what publishes to it with that many in flight and these options."""
     payload = f"--payload {trial.options.payload}"
     bound_s = max(trial.options.seconds, EXTRA_BOUND_S)
     if isinstance(broker, str):
-        with Testbed(trial) as bed:
+        with Testbed(trial, env=env) as bed:
 
             def to_weir(in_flight: int, options: str) -> Run:
                 batch = min(100, in_flight) if broker == "bin" else 1
@@ -50,7 +54,7 @@ def publish_for_long(broker: str | peers.Peer, trial: Trial) -> Figures:
     """JSON with random ids, for so long that weir has to pack what it takes."""
     options = trial.options
     longer = {"payload": JSON_BYTES, "warm_up": options.lasting_after, "seconds": options.lasting_seconds}
-    with publisher(replace(trial, options=Namespace(**vars(options) | longer)), broker) as run:
+    with publisher(replace(trial, options=Namespace(**vars(options) | longer)), broker, SHORT_LOG) as run:
         times = f"--seconds {options.lasting_seconds} --warm-up {options.lasting_after}"
         return figures_of(run(options.in_flight, f"--data json {times}"))
 
@@ -94,7 +98,7 @@ def add_options(parser: ArgumentParser) -> None:
     parser.add_argument("--peers", default="nats,redis,etcd", help="the other brokers")
     parser.add_argument("--payload", type=int, default=128, help="bytes of an event")
     parser.add_argument("--in-flight", type=int, default=1000, help="events without a response")
-    parser.add_argument("--lasting-after", type=float, default=40, help="the warm-up of the table `lasting`")
+    parser.add_argument("--lasting-after", type=float, default=15, help="the warm-up of the table `lasting`")
     parser.add_argument("--lasting-seconds", type=float, default=20, help="how long that table measures")
 
 
