@@ -4,6 +4,7 @@ import json
 import subprocess
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from statistics import median
 
 from cluster import die_with_parent, wait_until
@@ -15,8 +16,10 @@ from .testbed import CPU, EXTRA_BOUND_S, NO_PACKS, RATE, Testbed, ask, client_en
 
 NATIVE = LOG_NATIVE, LOG_IDS, PACKS_NATIVE = "from the log, native", "from the log, Kafka, ids", "from packs, native"
 KAFKA = LOG_KAFKA, PACKS_KAFKA = "from the log, Kafka", "from packs, Kafka"
+FRAMED = "from a compressed log, native"
 RARE = "a rare topic, packed as it came"
-READS, RARE_READS, QUIET_S = 3, 5, 2
+FILL = "--protocol bin --batch 100 --in-flight 10000 --data json --topic bench/read"
+READS, RARE_READS, QUIET_S, FRAMING_BOUND_S = 3, 5, 2, 30
 # The scrub would drop the files from the page cache, and a merge would run beside the reads.
 UNDISTURBED = {"WEIR_DURABILITY": "os", "WEIR_SCRUB_BYTES_PER_S": "off"}
 NO_MERGES = {"WEIR_PACK_MERGE": "false"}
@@ -75,13 +78,31 @@ def catch_up(trial: Trial) -> Rows:
             lines = orders().encode().splitlines(keepends=True)
             kcat(bootstrap, "-P", b"".join(lines[number % ORDER_LINES] for number in range(events)))
         else:
-            bed.fill(events, "--protocol bin --batch 100 --in-flight 10000 --data json --topic bench/read")
+            bed.fill(events, FILL)
         for row in trial.rows:
             if row in (PACKS_NATIVE, PACKS_KAFKA):
                 restart(bed, PACK_SOON | NO_MERGES)
                 wait_until_packed(node, events, QUIET_S)
             is_native = row in (LOG_NATIVE, PACKS_NATIVE)
             yield row, medians(lambda: read_natively(bed) if is_native else read_with_kcat(bed, bootstrap))
+
+
+def compressed_log(trial: Trial) -> Figures:
+    """Batches are compressed while packing is behind. It stays so, as a directory has the name of the next pack."""
+    events = trial.options.events
+    with Testbed(trial, 1, UNDISTURBED | {"WEIR_PACK_LOG_BYTES": f"{max(events // 4000, 256)}MiB"}) as bed:
+        (node,) = bed
+        bed.wait_for_level()
+        (generation,) = node.data.glob("gen-*")
+        (generation / "pack.new").mkdir()
+
+        def is_framing() -> bool:
+            bed.fill(50_000, "--protocol bin --batch 100 --in-flight 1000 --payload 1024 --no-ids")
+            return node.metrics().get("weir_log_framed_bytes_total", 0) > 0
+
+        wait_until(is_framing, FRAMING_BOUND_S, "batches are compressed")
+        bed.fill(events, FILL)
+        return medians(lambda: read_natively(bed))
 
 
 def rare_topic(trial: Trial) -> Figures:
@@ -113,5 +134,10 @@ def rare_topic(trial: Trial) -> Figures:
         return medians(read, RARE_READS) | {"packs": int(node.metrics()["weir_packs"])}
 
 
-STEPS = [Step(NATIVE, catch_up), Step(KAFKA, catch_up), single(RARE, rare_topic)]
+STEPS = [
+    Step(NATIVE, catch_up),
+    replace(single(FRAMED, compressed_log), first_binary_only=True),
+    Step(KAFKA, catch_up),
+    single(RARE, rare_topic),
+]
 TABLE = Table("catch-up", "catch-up", STEPS, needs=dict.fromkeys((LOG_IDS, *KAFKA), "kcat"))

@@ -18,8 +18,8 @@ from pathlib import Path
 
 from broker_client import Unreachable
 
-from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, programs, rates, reads, removal
-from . import scale, short, start, sustained, tables
+from . import bucket, chart, compare, delays, groups, live, memory, mixed, outliving, packs, programs, rates, reads
+from . import removal, scale, short, start, sustained, tables
 from .packages import ROOT
 from .plan import Benchmark, Failed, Run, Step, Table, Trial, in_turn
 
@@ -40,6 +40,7 @@ BENCHMARKS = (
     start.START,
     outliving.OUTLIVING,
     short.SHORT,
+    packs.PACKS,
     bucket.BUCKET,
     removal.REMOVING,
     scale.SCALE,

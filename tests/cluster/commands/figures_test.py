@@ -142,6 +142,10 @@ class Figures(unittest.TestCase):
         rows = self.take("sustained", "--only", "from the log", "--events", "20000")[1]["catch-up"]
         self.assertEqual(list(rows), ["from the log, native", "from the log, Kafka, ids", "from the log, Kafka"])
 
+    def test_duplicates_of_old_ids(self):
+        (samples,) = self.take("packs", "--only", "old ids", "--age", "1000")[1]["old ids"].values()
+        self.assertGreater(samples[0]["events/s"], 0)
+
     def test_a_rare_topic_in_packs(self):
         (rounds,) = self.take("sustained", "--only", "a rare topic", "--rare-events", "3")[1]["catch-up"].values()
         self.assertGreater(min(rounds[0]["events/s"], rounds[0]["packs"]), 0)
