@@ -15,12 +15,20 @@ RemovedEvents::Key current_key_from(const boost::json::object& object) {
           .key = encoded ? base64_decode(*encoded).value_or("") : text_or(object, "key")};
 }
 
-/// Adds to `total`, and returns where the next request continues; empty: nothing is left.
+struct RemovalTally {
+  RemovedEvents counted = {};
+  bool has_lost_response = false;  ///< another member does not count what that request has removed
+};
+
+/// Adds to `tally`, and returns where the next request continues; empty: nothing is left.
 Result<std::string> remove_some(Client& client, const std::string& target, std::string_view after,
-                                RemovedEvents& total) {
+                                RemovalTally& tally) {
   HttpRequest request{.method = "DELETE", .target = target};
   add_parameter(request.target, "after", after);
   const auto response = client.ask_twice(request);
+  if (response ? response->is_after_lost_answer : response.error().is_after_lost_answer) {
+    tally.has_lost_response = true;
+  }
   if (!response) { return std::unexpected(response.error()); }
   const auto members = json_object(response->body).value_or(boost::json::object());
   const auto removed = json_u64(members, "removed");
@@ -29,6 +37,7 @@ Result<std::string> remove_some(Client& client, const std::string& target, std::
   if (!removed || (!next.empty() && next == after && *removed + copies == 0)) {
     return not_a("that of a removal", response->body);
   }
+  RemovedEvents& total = tally.counted;
   total.events += *removed;
   total.copies += copies;
   for (RemovedEvents::Key& key : list_from(members, "current", current_key_from)) {
@@ -70,23 +79,27 @@ Result<RemovedEvents> remove_events(Client& client, std::string_view topic, cons
   add_parameter(target, "key", options.key);
   if (auto added = add_filter_parameters(target, options.filter); !added) { return std::unexpected(added.error()); }
   if (options.dry_run) { add_parameter(target, "dry_run", "true"); }
-  RemovedEvents total;
+  RemovalTally tally;
+  RemovedEvents& total = tally.counted;
   std::string after;
   do {
-    auto next = remove_some(client, target, after, total);
+    auto next = remove_some(client, target, after, tally);
     // It is asked for only where it is needed, so that older brokers take all other removals.
     if (!next && options.keep_current && is_latest_of_key(next.error())) {
       add_parameter(target, "keep_current", "true");
-      next = remove_some(client, target, after, total);
+      next = remove_some(client, target, after, tally);
     }
     const std::uint64_t so_far = total.events + total.copies;
     if (!next && (so_far == 0 || options.dry_run)) { return std::unexpected(std::move(next.error())); }
     if (!next) { return std::unexpected(after_partial_removal(std::move(next.error()), so_far)); }
     after = *std::move(next);
   } while (!after.empty());
+  if (tally.has_lost_response && !options.dry_run) {
+    return failure(errc::outcome_unknown, "the removal has finished, but a response with its count was lost");
+  }
   std::ranges::sort(total.current);
   total.current.erase(std::ranges::unique(total.current).begin(), total.current.end());
-  return total;
+  return std::move(total);
 }
 
 }  // namespace weir::client

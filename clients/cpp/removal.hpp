@@ -35,8 +35,9 @@ struct RemovedEvents {
   std::vector<Key> current = {};
 };
 
-/// With a filter, `topic` may be a pattern. A lost response is retried, and the events of that request are then not
-/// counted. After an error, some events may be gone already; calling it again is safe.
+/// With a filter, `topic` may be a pattern. A lost response is retried, and the finished removal then gives
+/// errc::outcome_unknown for want of a count. After an error, some events may be gone already; calling it again is
+/// safe.
 [[nodiscard]] Result<RemovedEvents> remove_events(Client& client, std::string_view topic,
                                                   const RemoveEventsOptions& options);
 

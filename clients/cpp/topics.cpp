@@ -175,6 +175,7 @@ Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
                                     const std::function<void(std::uint64_t)>& on_progress) {
   if (!is_pattern(pattern)) { return failure(errc::bad_argument, std::string(pattern) + " has neither * nor **"); }
   std::uint64_t total = 0;
+  bool has_lost_response = false;
   std::string after;
   do {
     HttpRequest request{.method = "DELETE", .target = "/v1/topics"};
@@ -186,9 +187,13 @@ Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
     const auto removed = json_u64(step, "removed");
     if (!removed) { return failure(errc::bad_answer, "the response does not say how many topics were removed"); }
     total += *removed;
+    has_lost_response = has_lost_response || response->is_after_lost_answer;
     after = text_or(step, "next");
     if (on_progress) { on_progress(total); }
   } while (!after.empty());
+  if (has_lost_response) {
+    return failure(errc::outcome_unknown, "the topics are removed, but a response with their count was lost");
+  }
   return total;
 }
 

@@ -86,7 +86,7 @@ struct DefaultsAnswer {
 [[nodiscard]] Result<std::vector<DefaultsView>> list_defaults(Client& client);
 
 /// Removes all topics that match, in steps, and returns their number. The defaults stay. `on_progress` gets the number
-/// so far after each step. A step whose response is lost is retried, and what it had removed is not counted.
+/// so far after each step. A step whose response is lost is retried, and the result is errc::outcome_unknown.
 [[nodiscard]] Result<std::uint64_t> remove_topics(Client& client, std::string_view pattern,
                                                   const std::function<void(std::uint64_t)>& on_progress = {});
 

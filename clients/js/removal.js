@@ -1,11 +1,13 @@
 // Removes stored events, in as many requests as that takes.
 
-import {badArgument, unknownAnswer} from "./error.js";
+import {WeirError, badArgument, unknownAnswer} from "./error.js";
 import {toBytes} from "./events.js";
 import {filterQuery} from "./filter.js";
 import {entriesOf} from "./json.js";
 import {nameOfKey} from "./keys.js";
 import {pathOf} from "./publishing.js";
+import {requestOf} from "./request.js";
+import {Tries} from "./tries.js";
 
 /**
  * The parameters that select the events. No value may be empty, as an unset variable would select others.
@@ -31,10 +33,15 @@ export async function removeEvents(requests, topic, selector, {dryRun, keepCurre
   const path = pathOf(topic);
   const flags = {dry_run: dryRun ? true : undefined, keep_current: keepCurrent ? true : undefined};
   const [report, current] = [{removed: 0, copies: 0}, new Map()];
+  // Another member does not count what a request whose response was lost has removed.
+  let hasLostResponse = false;
   for (let after; ;) {
     /** @type {Record<string, any>} */
     const query = {...selector, after, ...flags};
-    const {text, body} = await requests.send("DELETE", path, {query, repeat: true, deadline, signal});
+    const request = requestOf("DELETE", path, {query, repeat: true, deadline, signal});
+    const tries = new Tries(request);
+    const {text, body} = await requests.sendRequest(request, tries);
+    hasLostResponse ||= tries.isMaybeDone;
     const next = body?.next ?? undefined;
     const isStuck = next !== undefined && next === after && (dryRun || !(body.removed || body.copies));
     const isOurs = body?.topic === topic && Number.isInteger(body.removed);
@@ -45,7 +52,10 @@ export async function removeEvents(requests, topic, selector, {dryRun, keepCurre
       const row = {topic, key: base64 ? toBytes(atob(base64)) : key};
       current.set(nameOfKey(topic, row.key), row);
     }
-    if (next === undefined) return {...report, current: [...current.values()]};
+    if (next === undefined) break;
     after = next;
   }
+  if (!hasLostResponse || dryRun) return {...report, current: [...current.values()]};
+  const detail = "the removal has finished, but a response with its count was lost";
+  throw new WeirError("outcome-unknown", detail, {context: `DELETE ${path}`, safeToRetry: true});
 }

@@ -248,8 +248,9 @@ export class Requests {
         }
       }
     } catch (error) {
-      // That this try was rejected says nothing about one whose response was lost.
-      throw isUnauthenticated(error) && tries.isMaybeDone ? tries.summary() : error;
+      // That this try was rejected says nothing about one whose response was lost, which may have freed an id.
+      const isConflict = request.method === "DELETE" && error instanceof WeirError && error.status === 409;
+      throw (isConflict || isUnauthenticated(error)) && tries.isMaybeDone ? tries.summary() : error;
     }
   }
 

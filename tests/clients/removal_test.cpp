@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 
+#include "clients/cpp/topics.hpp"
 #include "tests/clients/fake_broker.hpp"
 #include "tests/clients/run_cli.hpp"
 
@@ -87,6 +88,17 @@ TEST(CliEventRm, AnErrorAfterSomeEventsSaysHowManyAreGone) {
   EXPECT_EQ(ran.code, 1);
   EXPECT_EQ(ran.out, "");
   EXPECT_EQ(ran.err, "weir: Quota: purge; events removed before that: 1000\n");
+}
+
+TEST(RemoveTopics, FinishesAfterALostResponseAndGivesNoCount) {
+  const test::FakeBroker broker(responses_in_turn({{.then = test::FakeAnswer::Then::say_nothing_and_close},
+                                                   {.body = R"({"removed":0,"next":"a/1"})"},
+                                                   {.body = R"({"removed":1})"}}));
+  Client remover({.servers = {broker.endpoint()}});
+  const auto removed = remove_topics(remover, "a/*");
+  ASSERT_FALSE(removed);
+  EXPECT_EQ(removed.error().code, errc::outcome_unknown);
+  EXPECT_EQ(broker.requests().size(), 3U);
 }
 
 }  // namespace

@@ -69,15 +69,7 @@ async def claim_id(
 
 
 async def release_id(session: Session, topic: str, event_id: Name, source: Name | None, owner: Name) -> None:
-    request = id_request("DELETE", topic, event_id, source=source, owner=owner)
-    async with session.transport.permit(request, session.timeout_s) as left_s:
-        tries = Tries(session.members, request, left_s)
-        try:
-            await session.exchange(request, tries)
-        except WeirError as error:
-            if error.status == 409 and tries.may_be_done:  # another owner may have claimed it after the first try
-                raise tries.given_up() from error
-            raise
+    await session.call(id_request("DELETE", topic, event_id, source=source, owner=owner))
 
 
 async def cancel_event(session: Session, request: Request, timeout_s: float | None = None) -> bool:

@@ -10,6 +10,7 @@ from weir.filters import OneOf, OneOfKeys, Terms, filter_query
 from weir.named_group import whole_number
 from weir.session import Session, decoded
 from weir.transport import Request
+from weir.tries import Tries
 
 
 class RemovedEvents(int):
@@ -30,6 +31,7 @@ class Removal:
         self._count = self._copies = 0
         self._current: list[tuple[str, str | bytes]] = []
         self._after = ""
+        self._has_lost_response = False  # another member does not count what that request has removed
         self._query: Terms = [
             (name, "true") for name, is_set in (("dry_run", dry_run), ("keep_current", keep_current)) if is_set
         ]
@@ -48,15 +50,26 @@ class Removal:
 
     async def run(self, session: Session) -> RemovedEvents:
         try:
-            while decoded(await session.call(self._request()), self._advance):
+            while await self._step(session):
                 pass
         except WeirError as error:
             if self._count and not self._is_dry_run:
                 error.add_note(f"{self._count} events were removed before this. A retry is safe.")
             raise
+        if self._has_lost_response and not self._is_dry_run:
+            detail = "the removal has finished, but a response with its count was lost"
+            raise WeirError("outcome-unknown", detail, safe_to_retry=True)
         removed = RemovedEvents(self._count)
         removed.copies, removed.current = self._copies, list(dict.fromkeys(self._current))
         return removed
+
+    async def _step(self, session: Session) -> bool:
+        request = self._request()
+        async with session.transport.permit(request, session.timeout_s) as left_s:
+            tries = Tries(session.members, request, left_s)
+            answer = await session.exchange(request, tries)
+        self._has_lost_response |= tries.may_be_done
+        return decoded(answer, self._advance)
 
     def _request(self) -> Request:
         query = [*self._query, ("after", self._after)] if self._after else self._query

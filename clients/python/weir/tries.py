@@ -130,8 +130,8 @@ class Tries:
             self._members.only_others_since = None
         if answer.status in OUTCOME_UNKNOWN:
             self.no_answer(error.detail)
-        elif answer.status == 401 and self._may_be_done:
-            # That this try was rejected says nothing about the one whose response was lost.
+        elif self._may_be_done and (answer.status == 401 or (answer.status, self._request.method) == (409, "DELETE")):
+            # That this try was rejected says nothing about the one whose response was lost, which may have freed an id.
             self.not_sent(error)
             raise self.given_up() from error
         elif not error.safe_to_retry or error.code == "more-topics":  # that lasts, and a worker waits in its own way
