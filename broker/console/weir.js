@@ -122,6 +122,8 @@ export class Weir {
     const tooLate = setTimeout(() => control.abort(), isLook ? kClusterMsMax : kAnswerMsMax);
     const acceptsStale = method === "GET" && kReadsState.test(path) && !path.includes("consistency=");
     const stale = acceptsStale ? (path.includes("?") ? "&" : "?") + "consistency=stale" : "";
+    // A browser may resend a DELETE by itself.
+    if (method === "DELETE") headers = {...headers, "Weir-Call-Id": crypto.getRandomValues(new Uint32Array(4)).join()};
     try {
       const response = await fetch(kBroker + path + stale, {
         method,

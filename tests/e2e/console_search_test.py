@@ -166,6 +166,11 @@ class Finding(CommandCase):
         self.open(f"topics/{self.topic}")
         self.find("Find by source", "ann")
         self.shows(4, 0, 2)
+        self.browser.run(
+            """const once = window.fetch;  // as a browser resends after a lost response
+            window.fetch = (url, how) =>
+                how?.method === "DELETE" ? once(url, how).then(() => once(url, how)) : once(url, how);"""
+        )
         self.browser.press(".seek button", "Remove matches")
         self.browser.wait_for_text("dialog", r"^Remove 3 events and 1 copy\?.* source “ann”")
         self.browser.press("dialog button", "Remove")
