@@ -189,7 +189,8 @@ class Client {
     const options = checkCall("table", arguments);
     const names = [topics].flat();
     /** @type {Table} */
-    const table = new Table((how) => this.subscribe(names, how), options, () => this.#tables.delete(table));
+    const table = new Table((how) => this.subscribe(names, how), (topic, how) => readPage(this.#requests, topic, how),
+      options, () => this.#tables.delete(table));
     this.#tables.add(table);
     return table;
   }

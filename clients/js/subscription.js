@@ -263,7 +263,7 @@ export class Subscription {
     if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
     if (control === "retracted") {
       const {topic, partition, offsets, positions} = message;
-      this.#tell({kind: "retracted", topic, ...(partition && {partition}), offsets, positions, cursor});
+      await this.#tell({kind: "retracted", topic, ...(partition && {partition}), offsets, positions, cursor});
     }
     if (control === "caught-up") {
       this.#setBehind(message.stale === true);

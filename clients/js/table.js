@@ -13,6 +13,12 @@ import {onAbort, pause} from "./span.js";
  * @typedef {import("./weir.js").Table} Promised
  */
 
+// The most keys of a filter.
+const kKeysMax = 64;
+
+/** @param {WeirEvent} event */
+const nameOf = (event) => nameOfKey(event.topic, event.key ?? event.keyBytes);
+
 /** @param {WeirEvent | undefined} event @param {WeirEvent | undefined} previous @returns {Change} */
 function changeOf(event, previous) {
   const {topic, key = ""} = /** @type {WeirEvent} */ (event ?? previous);
@@ -36,7 +42,7 @@ class Rows {
    * @param {WeirEvent} event
    */
   apply(event) {
-    const name = nameOfKey(event.topic, event.key ?? event.keyBytes);
+    const name = nameOf(event);
     const previous = this.events.get(name);
     const names = this.#ofTopic.get(event.topic) ?? new Set();
     // Also before a set(), which keeps the rows in log order: the same as after a reload.
@@ -48,6 +54,24 @@ class Rows {
     this.events.set(name, event);
     this.#ofTopic.set(event.topic, names.add(name));
     return changeOf(event, previous);
+  }
+
+  /** @param {string} topic @param {Set<number>} positions */
+  at(topic, positions) {
+    const names = [...this.#ofTopic.get(topic) ?? []];
+    const events = names.map((name) => /** @type {WeirEvent} */ (this.events.get(name)));
+    return events.filter(({position}) => positions.has(position));
+  }
+
+  /**
+   * Replaces rows by the earlier events of their keys, and removes those that have none. Returns the changes.
+   * @param {WeirEvent[]} rows
+   * @param {Map<string, WeirEvent>} earlier
+   */
+  revert(rows, earlier) {
+    for (const row of rows) this.apply(earlier.get(nameOf(row)) ?? {...row, tombstone: true});
+    if (earlier.size > 0) this.events = new Map([...this.events].sort(([, a], [, b]) => a.position - b.position));
+    return rows.map((row) => changeOf(earlier.get(nameOf(row)), row));
   }
 
   /**
@@ -93,6 +117,7 @@ const needsReload = (error) =>
 /** @implements {Promised} */
 export class Table {
   #subscribe;
+  #read;
   #options;
   #stop = new AbortController();
   #rows = new Rows();
@@ -119,11 +144,13 @@ export class Table {
 
   /**
    * @param {(options: import("./weir.js").SubscribeOptions) => AsyncIterable<WeirEvent>} subscribe to its topics
+   * @param {(topic: string, options: import("./weir.js").ReadOptions) => Promise<import("./weir.js").Page>} read
    * @param {import("./weir.js").TableOptions} options
    * @param {() => void} onEnd
    */
-  constructor(subscribe, options, onEnd) {
+  constructor(subscribe, read, options, onEnd) {
     this.#subscribe = subscribe;
+    this.#read = read;
     this.#options = options;
     this.closed = this.#run().finally(onEnd);
   }
@@ -207,8 +234,29 @@ export class Table {
     }
   }
 
+  /**
+   * Reads the keys of retracted rows again. A position that is no row's may have been the tombstone of any key, so that
+   * takes a reload, as does a key that has changed since.
+   * @param {string} topic
+   * @param {number[]} positions
+   */
+  async #reread(topic, positions) {
+    const rows = this.#rows.at(topic, new Set(positions));
+    if (rows.length < positions.length || rows.length > kKeysMax) throw new Reload();
+    const {signal} = this.#stop;
+    const key = rows.map((row) => row.keyBytes ?? row.key ?? "");
+    const page = await this.#read(topic, {from: "state", key, consistency: "linear", signal}).catch(() => undefined);
+    if (signal.aborted) return;
+    const earlier = new Map(page?.events.map((event) => [nameOf(event), event]));
+    const hasChanged = rows.some((row) => (earlier.get(nameOf(row))?.position ?? 0) >= row.position);
+    if (!page?.isLast || hasChanged) throw new Reload();
+    const changes = this.#rows.revert(rows, earlier);
+    this.#options.onChange?.(changes);
+  }
+
   /** @param {import("./weir.js").Notice} notice */
   #notice(notice) {
+    if (notice.kind === "retracted" && !this.#loading) return this.#reread(notice.topic, notice.positions);
     if (notice.kind === "gap") throw new Reload();
     if (notice.kind === "lost") {
       this.#isStale = false;
@@ -221,6 +269,7 @@ export class Table {
     // finished first, or a table would never be ready while removals go on.
     if (this.#hasRetractions && !this.#loading) throw new Reload();
     if (notice.kind === "caught-up") this.#catchUp(notice.stale === true);
+    return undefined;
   }
 
   /** @param {boolean} isStale */

@@ -160,7 +160,9 @@ class Link(FaultyServer):
 
 
 def line_of(brief):
-    """A line of a stream: "caught-up", "gap", or an event with the position `at` and members of its own."""
+    """A line of a stream: "caught-up", "gap", "retracted", or an event with the position `at` and its own members."""
+    if brief == "retracted":
+        return {"control": brief, "topic": "a", "offsets": [1], "positions": [1], "cursor": "eaaaaaaaa.9~r1"}
     if brief == "caught-up":
         return {"control": brief, "cursor": "eaaaaaaaa.9"}
     if brief == "gap":

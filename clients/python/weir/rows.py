@@ -3,10 +3,10 @@ visible one only when it is complete."""
 
 import inspect
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TypeVar
 
-from weir.errors import EpochChangedError, closed
+from weir.errors import EpochChangedError, WeirError, closed
 from weir.events import CaughtUp, Event, Gap, Lost, Removed, Retracted
 from weir.leases import LOG
 from weir.process import Owner
@@ -16,6 +16,8 @@ from weir.values import Key, key_of
 T = TypeVar("T")
 #: A topic and a key.
 Row = tuple[str, Key]
+# The most keys of a filter.
+KEYS_MAX = 64
 
 
 @dataclass(frozen=True)
@@ -58,6 +60,10 @@ class State:
         if not self._keys[topic]:
             del self._keys[topic]
         return [Change(topic, key, None, previous)]
+
+    def at(self, topic: str, positions: set[int]) -> list[Event]:
+        events = (self.rows[topic, key] for key in self._keys.get(topic, ()))
+        return sorted((event for event in events if event.position in positions), key=lambda one: one.position)
 
     def remove_topic(self, topic: str) -> list[Change]:
         events = sorted(
@@ -175,7 +181,7 @@ class Rows(Mapping[Row, Event]):
         if isinstance(notice, (Event, Removed)):
             await self._take(notice)
         elif isinstance(notice, Retracted):
-            self._has_retractions = True
+            self._has_retractions = self._loading is not None or not await self._reread(notice)
         elif isinstance(notice, CaughtUp):
             await self._swap()
             await self._set_live(not self._has_retractions)
@@ -200,6 +206,25 @@ class Rows(Mapping[Row, Event]):
         changes = state.apply(notice) if isinstance(notice, Event) else state.remove_topic(notice.topic)
         if changes and self._loading is None:
             await call(self._on_change, changes)
+
+    async def _reread(self, notice: Retracted) -> bool:
+        """Reads the keys of retracted rows again. Returns False if it takes a reload: a position that is no row's may
+        have been the tombstone of any key, or a key has changed since."""
+        state = self._state
+        assert state is not None
+        rows = state.at(notice.topic, set(notice.positions))
+        if len(rows) < len(notice.positions) or len(rows) > KEYS_MAX:
+            return False
+        try:
+            page = await self._reader.state_of(notice.topic, [row_key(row) for row in rows])
+        except WeirError:
+            return False
+        earlier = {row_key(event): event for event in page.events}
+        events = [earlier.get(row_key(row)) or replace(row, tombstone=True) for row in rows]
+        if not page.is_last or any(event.position > row.position for event, row in zip(events, rows)):
+            return False
+        await call(self._on_change, [change for event in events for change in state.apply(event)])
+        return True
 
     async def _swap(self) -> None:
         if self._loading is None:

@@ -10,7 +10,9 @@ from urllib.parse import urlencode
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed, Retracted
+from weir.filters import Terms
 from weir.named_group import whole_number
+from weir.pages import Page, PageQuery
 from weir.process import Owner
 from weir.session import Session
 from weir.stream_end import Until
@@ -112,6 +114,12 @@ class Reader:
             except Exception:
                 self._tries = None  # the next call begins anew
                 raise
+
+    async def state_of(self, topic: str, keys: Sequence[str | bytes]) -> Page:
+        """Reads the latest events of these keys linearizably, beside the stream."""
+        terms: Terms = [*(("key", key) for key in keys), ("consistency", "linear")]
+        query = PageQuery([topic], "state", "asc", len(keys) + 1, terms, None, until=None, max_bytes=None, wait_s=0)
+        return await query.read(self._session)
 
     def restart(self) -> None:
         """Forgets the cursor and what has arrived. After a pause, the next connection reads from the start again."""
