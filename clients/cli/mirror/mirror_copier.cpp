@@ -166,7 +166,7 @@ client::Result<void> MirrorCopier::open() {
   if (auto fit = check_feature_level(target_.client()); !fit) { return from_cluster("target", std::move(fit.error())); }
   auto epoch = source_.open();
   if (!epoch) { return from_cluster("source", std::move(epoch.error())); }
-  if (auto loaded = target_.load(); !loaded) { return from_cluster("target", std::move(loaded.error())); }
+  if (auto loaded = target_.open(); !loaded) { return from_cluster("target", std::move(loaded.error())); }
   if (*epoch == target_.epoch()) {
     return client::failure(client::errc::bad_argument, "--from and --to name the same cluster");
   }
@@ -196,6 +196,13 @@ client::Result<void> MirrorCopier::open_standby() {
     if (!topics) { return from_cluster("target", topics.error()); }
     overlap_to_ = topics->empty() ? 0 : source_.end_position();
     copies_.resume({.unmarked_to = overlap_to_});
+  }
+  if (const auto& last = target_.checkpoint(); last && !last->cursor.empty()) {
+    // Another cluster's settings and delayed events would replace those of the source.
+    const auto page = read_one_event(source_.client(), rules_.pattern, "after:" + last->cursor, "application/json");
+    if (!page && (has_problem(page.error(), "epoch-changed") || is_transient(page.error()))) {
+      return from_cluster("source", explained_stop(page.error(), rules_, target_));
+    }
   }
   standby_.emplace(source_.client(), target_, rules_);
   if (const auto followed = follow_source(); !followed) { return std::unexpected(followed.error()); }

@@ -12,6 +12,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "clients/cpp/topics.hpp"
+#include "clients/cpp/views.hpp"
 #include "values/mirror_headers.hpp"
 
 namespace weir::cli {
@@ -33,6 +34,18 @@ KnownId decode_known_id(const boost::json::object& object) {
   if (event == "outlived") { known.event = KnownId::Event::outlived; }
   if (event == "repeated") { known.event = KnownId::Event::repeated; }
   return known;
+}
+
+/// Leaves out the server that the client has reached, and the members that it names.
+void drop_reached(client::Client& reached, std::vector<client::Endpoint>& servers) {
+  const auto response = reached.get("/v1/cluster", "application/json");
+  std::erase(servers, reached.members().current());
+  if (!response) { return; }
+  const auto cluster = client::decode_cluster(response->body);
+  if (!cluster) { return; }
+  for (const client::Endpoint& member : cluster->endpoints()) {
+    std::erase(servers, reached.members().with_given_path(member));
+  }
 }
 
 }  // namespace
@@ -66,6 +79,27 @@ client::Result<void> MirrorTarget::load() {
                            "the last event of " + topic_ + " is not a mirror's checkpoint; choose another --name");
   }
   next_offset_ = last->offset + 1;
+  return {};
+}
+
+client::Result<void> MirrorTarget::open() {
+  client::ClientOptions rest = client_.options();
+  if (auto loaded = load(); !loaded || checkpoint_ || rest.servers.size() == 1) { return loaded; }
+  rest.servers = rest.endpoints();
+  drop_reached(client_, rest.servers);
+  for (std::size_t left = rest.servers.size(); left > 0 && !rest.servers.empty(); --left) {
+    MirrorTarget other(rest, std::string_view(topic_).substr(kCheckpointPrefix.size()));
+    auto loaded = other.load();
+    if (other.checkpoint_) {
+      client_.members() = other.client_.members();
+      return load();
+    }
+    if (!loaded && is_transient(loaded.error())) {
+      loaded.error().text += "; that may be the cluster with this mirror's checkpoint, so wait for it, or leave it out";
+      return loaded;
+    }
+    drop_reached(other.client_, rest.servers);
+  }
   return {};
 }
 

@@ -48,6 +48,9 @@ class MirrorTarget {
 
   /// Reads the last checkpoint, linearizably. Changes nothing in the cluster.
   [[nodiscard]] client::Result<void> load();
+  /// The first load(). If that finds no checkpoint, it asks the given servers that are no members of that cluster, and
+  /// moves to the one that has it. Fails if one does not respond: a mirror must not begin anew in another cluster.
+  [[nodiscard]] client::Result<void> open();
   /// Fails if the last checkpoint, read anew, is that of a promotion, or is gone, as in another cluster at the same
   /// address. Leaves checkpoint() as it is.
   [[nodiscard]] client::Result<void> refuse_if_promoted();

@@ -12,7 +12,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import Cluster, binary, wait_until
-from mirroring import CHECKPOINTS, Relay
+from mirroring import CHECKPOINTS, Relay, mirror_once
 from two_clusters import BOUND_S, TwoClusters, client
 
 
@@ -143,6 +143,27 @@ class KnownIds(TwoClusters):
         mirror.wait_until_copied(2)
         self.check_copy()
         self.assertEqual(other.brokers[0].status()["position"], 0)
+
+    def test_a_restart_does_not_begin_anew_in_another_cluster_at_a_listed_address(self):
+        other = self.enterContext(Cluster(1))
+        both = f"{other.brokers[0].http_address},{self.target.brokers[0].http_address}"
+        self.once("jobs")
+        self.publish("jobs", with_ids("a"))
+        self.fails(0, "", "jobs", self.source, both)
+        self.check_copy()
+        self.target.brokers[0].kill()
+        done = mirror_once("jobs", self.source, both, "--timeout", "2")
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("this mirror's checkpoint", done.stderr)
+        self.assertEqual(other.brokers[0].status()["position"], 0)
+
+    def test_a_standby_takes_no_settings_from_another_source(self):
+        self.publish("jobs", with_ids("ab"))
+        self.once("jobs", "--standby")
+        other = self.enterContext(Cluster(1))
+        self.set_topic(other, "jobs", {"retention": {"count": 1}})
+        self.fails(1, "in another cluster", "jobs", other, self.target, "--standby")
+        self.assertNotIn("count", client(self.target).get("/v1/topics/jobs").json()["settings"].get("retention", {}))
 
 
 if __name__ == "__main__":
