@@ -93,6 +93,7 @@ class Relay(http.server.ThreadingHTTPServer):
     def __init__(self, case, broker, on_batch):
         super().__init__((LOOPBACK, 0), RelayedRequest)
         self.broker, self.on_batch = broker, on_batch
+        self.deleted = []  # the path of each DELETE
         self.address = f"{LOOPBACK}:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
         case.addCleanup(self.server_close)
@@ -116,6 +117,7 @@ class RelayedRequest(http.server.BaseHTTPRequestHandler):
                 client.close()
 
         forward.body = body
+        self.server.deleted += [self.path] if self.command == "DELETE" else []
         response = self.server.on_batch(forward) if self.path.startswith("/v1/batch") else forward()
         if response is None:
             self.close_connection = True

@@ -23,6 +23,13 @@ constexpr std::size_t kMirrorBytesMax = std::size_t{4} << 20U;
 constexpr std::chrono::milliseconds kMirrorWait{1'000};
 /// A mirror that follows its source outlasts any outage.
 constexpr std::chrono::years kMirrorPatience{100};
+/// Enough to fill several requests; more would only delay the checkpoint.
+constexpr std::size_t kJoinedRetractionsMax = 256;
+
+bool can_join(const client::Retracted& first, const client::Retracted& second) {
+  return first.topic == second.topic && first.partition == second.partition &&
+         first.positions.size() < kJoinedRetractionsMax;
+}
 
 }  // namespace
 
@@ -150,7 +157,15 @@ void MirrorSource::add_retractions(MirrorBatch& batch) {
   for (const client::Retracted& retracted : std::exchange(retracted_, {})) {
     if (retracted.topic.starts_with(kCheckpointPrefix)) { continue; }
     batch.needs_checkpoint = true;
-    add_step({.cursor = retracted.cursor, .retracted = retracted}, batch);
+    client::Retracted joined = retracted;
+    // The target scans a topic for each request, so removals that follow each other share one.
+    if (!batch.steps.empty() && can_join(batch.steps.back().retracted, retracted)) {
+      const client::Retracted& last = batch.steps.back().retracted;
+      joined.offsets.insert(joined.offsets.begin(), last.offsets.begin(), last.offsets.end());
+      joined.positions.insert(joined.positions.begin(), last.positions.begin(), last.positions.end());
+      batch.steps.pop_back();
+    }
+    add_step({.cursor = retracted.cursor, .retracted = std::move(joined)}, batch);
   }
 }
 

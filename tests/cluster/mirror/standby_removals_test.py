@@ -11,7 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import binary, wait_until
-from mirroring import CHECKPOINTS, servers, stored
+from mirroring import CHECKPOINTS, Relay, servers, stored
 from purging import found_on, weir_purge
 from two_clusters import BOUND_S, TwoClusters, client, numbered
 
@@ -93,6 +93,16 @@ class Standby(TwoClusters):
         self.assertEqual(self.send("DELETE", "events/chat?key=a").json()["removed"], 1)
         self.once("chat", "--standby", "--removals")
         self.assertEqual(self.data_at_target("chat"), ["c"])
+
+    def test_removals_that_it_has_missed_share_scans_of_the_target(self):
+        self.publish("chat", numbered(0, 17))
+        self.once("chat", "--standby", "--removals")
+        for offset in range(16):
+            self.send("DELETE", f"events/chat?offset={offset}")
+        relay = Relay(self, self.target.brokers[0], lambda forward: forward())
+        self.fails(0, "", "chat", self.source, relay.address, "--standby", "--removals")
+        self.assertEqual(self.data_at_target("chat"), [16])
+        self.assertLess(sum("after=" not in path for path in relay.deleted), 8)
 
     def test_a_removal_finds_copies_of_an_earlier_epoch_and_leaves_no_file_with_them(self):
         self.publish("chat", [{"key": "ann", "source": "s3cret", "data": "s3cret"}] * 20 + [{"data": "stays"}])
