@@ -95,14 +95,11 @@ Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std:
     const bool stands = refused->kind == wire::RefusalKind::conflict;
     co_return stands ? std::move(refusal) : to_response(failure_of(*refused, Retry::safe));
   }
-  const wire::TopicSettings& own = std::get<wire::TopicChanged>(*written).settings;
-  if (connection->thread().senders().defaults.in_force(topic, own).compact != true) {
-    RemovalRequest asked{.query = {.topic = topic, .events = EventFilter{.keys = {std::move(key)}}},
-                         .timeout_ms = timeout_ms,
-                         .keeps_current = true};
-    const auto removed = co_await remove_erased_events(connection->session(), std::move(asked));
-    if (!removed) { co_return to_response(removed.error()); }
-  }
+  RemovalRequest asked{.query = {.topic = topic, .events = EventFilter{.keys = {std::move(key)}}},
+                       .timeout_ms = timeout_ms,
+                       .keeps_current = true};
+  const auto removed = co_await remove_erased_events(connection->session(), std::move(asked));
+  if (!removed) { co_return to_response(removed.error()); }
   std::string json;
   JsonObject(json).text("topic", topic).raw("erased", "true").end();
   co_return json_response(json + '\n');

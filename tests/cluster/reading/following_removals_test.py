@@ -75,6 +75,15 @@ class FollowingRemovals(unittest.TestCase):
             cursor = notice["cursor"]
         self.assertEqual(self.stream(f"removals=1&from=after:{cursor}").next_message()[0], "caught-up")
 
+    def test_the_erased_key_of_a_closed_compacted_topic_is_announced(self):
+        response = self.broker.client.request("PUT", f"/v1/topics/{self.topic}", '{"compact":true}')
+        self.assertEqual(response.status, 200, response)
+        self.broker.client.publish_lines(self.topic, [{"key": "b", "data": "b", "last": True}])
+        stream = self.stream("removals=1")
+        stream.until_control("caught-up")
+        self.delete(f"keys/{self.topic}?key=a")
+        self.check_retracted(stream.next_message()[1], [0, 2])
+
     def test_weir_sub_prints_a_notice_among_the_events(self):
         self.delete(f"events/{self.topic}?offset=1")
         self.broker.client.publish(self.topic, "next")
