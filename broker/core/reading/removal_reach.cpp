@@ -95,7 +95,8 @@ std::optional<Position> RemovalReach::next_envelope(Position after) const {
 }
 
 bool RemovalReach::is_place(std::string_view topic) const {
-  return replayed_group(topic) || !state_.groups().with_dead_letters_in(topic).empty();
+  return replayed_group(topic) || state_.tables().letter_topics.find(topic) != nullptr ||
+         !state_.groups().with_dead_letters_in(topic).empty();
 }
 
 /// The names of replayed copies sort before those of all dead-letter topics.
@@ -103,7 +104,11 @@ std::optional<std::string> RemovalReach::next_place(std::string_view after) cons
   const auto& names = state_.topics().by_name();
   const auto replays = names.upper_bound(std::max(after, kReplayPrefix));
   if (replays != names.end() && replayed_group(replays->first)) { return std::string(replays->first); }
-  return state_.groups().dead_letter_topic_after(after);
+  auto named = state_.groups().dead_letter_topic_after(after);
+  const LetterTopics::Rows& former = state_.tables().letter_topics.rows();
+  const auto next = former.upper_bound(after);
+  if (next != former.end() && (!named || next->first < *named)) { return next->first; }
+  return named;
 }
 
 }  // namespace weir::broker

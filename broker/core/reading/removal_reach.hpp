@@ -2,7 +2,7 @@
 //
 //   originals   the events that a read with the same topics and filter returns, or the one at an offset
 //   delayed     the events that wait for those topics, and match the filter
-//   letters     the dead letters of such events, in the dead-letter topic of any group, and their replayed copies
+//   letters     the dead letters of such events, in any topic that is or was a group's, and their replayed copies
 //
 // Apply then takes each out of the tables (state/apply/event_removal.cpp), and an erasure off the disks.
 // Runs on the core strand. The state and the query outlive it.

@@ -27,6 +27,27 @@ class ReachOfRemoval : public testing::Test, public RemovingNode {
     group.order = order;
     on.write(group);
   }
+  void send_letters_to(const std::string& topic) {
+    wire::GroupChange group{.group = "g", .patterns = {"t"}};
+    group.dead_letters = wire::DeadLetters{.max_deliveries = 5, .topic = topic};
+    on.write(group);
+  }
+  /// The write of a letter for the event at this offset, which is read now. Events of "t" come first in the log.
+  Request dying(std::uint64_t offset) {
+    const wire::Outcome claimed = on.write(wire::GroupChange{.group = "g",
+                                                             .action = wire::GroupAction::claim,
+                                                             .from = Position{offset},
+                                                             .to = Position{offset + 1},
+                                                             .lease_ms = 600'000});
+    return expecting(
+        {.events = {letter("dead", offset, "erika")},
+         .commits = {
+             {.group = "g", .lease = std::get<wire::GroupChanged>(claimed).lease, .position = Position{offset + 1}}}});
+  }
+  [[nodiscard]] Request expecting(Request copies) const {
+    copies.expectations.emplace_back(kLastRemovalName, last_removal(on.state()).value().value);
+    return copies;
+  }
   /// As the leader writes it, or as a replay copies it.
   static Event letter(const std::string& topic, std::uint64_t offset, const std::string& source) {
     return {.topic = topic,
@@ -79,6 +100,23 @@ TEST_F(ReachOfRemoval, HasLettersAndReplaysAlsoOnceTheTopicIsGone) {
   EXPECT_EQ(count_replayed(), 1U);
   EXPECT_EQ(remove({.topic = "dead", .events = RemovalQuery::ByOffset{Offset{2}}}), "1");
   EXPECT_EQ(count_replayed(), 1U) << "a replay is a copy of the event, not of the letter";
+}
+
+TEST_F(ReachOfRemoval, HasLettersInFormerDeadLetterTopics) {
+  add_group();
+  on.publish({.events = {{.source = "erika"}}});
+  const Request in_flight = dying(0);
+  send_letters_to("changed");
+  on.publish(in_flight);
+  on.publish({.events = {letter("changed", 0, "erika")}});
+  send_letters_to("removed");
+  on.publish({.events = {letter("removed", 0, "erika")}});
+  on.write(wire::GroupChange{.group = "g", .action = wire::GroupAction::remove});
+  purge();
+  on.restart();
+  EXPECT_EQ(remove(from_source("t", "erika")), "1+3");
+  on.write(wire::TopicChange{.topic = "dead", .action = wire::TopicAction::remove, .settings = {}});
+  EXPECT_EQ(on.state().tables().letter_topics.rows().size(), 2U);
 }
 
 TEST_F(ReachOfRemoval, HasALetterThatIsStoredBeforeItsWriteAndRefusesOneAfterIt) {

@@ -156,6 +156,14 @@ std::vector<TableUse> uses_of_clients() {
              node.feature<ConsumerGroups>().groups({.from = "missing", .last = "missing"},
                                                    [](const auto& page) { EXPECT_TRUE(page.empty()); });
            }},
+      {.tables = {"letter_topics"},
+       .add =
+           [](PackedNode& on, const std::string& row) {
+             publish_one(on, {.topic = row});
+             wire::GroupChange group{.group = "g", .patterns = {"t"}};
+             group.dead_letters = wire::DeadLetters{.max_deliveries = 1, .topic = row};
+             accepted(on, group);
+           }},
       {.tables = {"tokens"},
        .add = [](PackedNode& on, const std::string& row) { accepted(on, new_reader(row)); },
        .prepare = [](PackedNode& on) { accepted(on, new_admin("admin")); }},

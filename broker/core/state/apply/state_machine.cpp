@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/copy_rules.hpp"
 #include "broker/core/state/apply/event_removal.hpp"
 #include "broker/core/state/apply/expired_tokens.hpp"
 #include "broker/core/state/apply/idle_rows.hpp"
@@ -121,6 +122,7 @@ Applied StateMachine::apply(const Past& past, const IdHashes& hashes) {
 }
 
 Applied StateMachine::apply_at_once(const DecodedEntry& entry, const Past& past) {
+  track_copies(scope(), entry);
   Applied applied;
   if (const auto* dedup = entry.dedup()) {
     for (std::uint32_t i = 0; i < dedup->claims.size(); ++i) {
@@ -183,31 +185,6 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     if (has_new_configs && changed->what == wire::TopicWhat::unchanged) { changed->what = wire::TopicWhat::changed; }
   }
   return outcome;
-}
-
-/// Comes before any other change, so that a refused one changes nothing.
-std::optional<wire::Refused> StateMachine::refuse_senders(const wire::TopicChange& asked) const {
-  const bool exists = tables_.topics.find_live(asked.topic).has_value();
-  if (asked.action == wire::TopicAction::remove || (asked.action == wire::TopicAction::change && !exists)) {
-    return std::nullopt;
-  }
-  if (asked.action == wire::TopicAction::create && exists &&
-      tables_.senders.after(asked) != tables_.senders.of(asked.topic)) {
-    return wire::refusal(wire::RefusalKind::conflict, "topic '" + asked.topic + "' exists with other settings");
-  }
-  if (tables_.senders.has_room(asked)) { return std::nullopt; }
-  return wire::refusal(wire::RefusalKind::quota,
-                       std::to_string(kSenderTopicsMax) +
-                           " topics have settings for senders (such as id_from), and no more can; nothing "
-                           "was changed: set those to null that nobody needs, or set them for a pattern");
-}
-
-void StateMachine::change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed) {
-  const bool stays = changed.what != wire::TopicWhat::removed;
-  changed.senders = stays ? tables_.senders.after(asked) : wire::SenderSettings{};
-  if (changed.senders == tables_.senders.of(asked.topic)) { return; }
-  tables_.senders.set(asked.topic, changed.senders);
-  if (changed.what == wire::TopicWhat::unchanged) { changed.what = wire::TopicWhat::changed; }
 }
 
 wire::Outcome StateMachine::change(const wire::TokenChange& asked) {

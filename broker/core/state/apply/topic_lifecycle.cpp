@@ -138,6 +138,11 @@ constexpr Lifecycle kGroupsLifecycle{.keeps_alive = keeps_no_topic,
                                      .at_forgetting = rows_stay,
                                      .at_erasure = erase_reasons};
 
+void drop_letter_topic(const EndingTopic& topic) {
+  topic.tables.letter_topics.erase(topic.name);
+}
+constexpr Lifecycle kLetterTopicsLifecycle = goes_with_topic(drop_letter_topic);
+
 // --- leases of ids
 
 bool has_running_lease(const Tables& tables, TopicId topic, std::uint64_t now_ms) {

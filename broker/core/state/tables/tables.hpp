@@ -18,6 +18,7 @@
 #include "broker/core/state/tables/topics/header_sizes.hpp"
 #include "broker/core/state/tables/topics/key_deletes.hpp"
 #include "broker/core/state/tables/topics/last_holes.hpp"
+#include "broker/core/state/tables/topics/letter_topics.hpp"
 #include "broker/core/state/tables/topics/removed_events.hpp"
 #include "broker/core/state/tables/topics/retractions.hpp"
 #include "broker/core/state/tables/topics/senders.hpp"

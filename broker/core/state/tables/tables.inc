@@ -45,3 +45,4 @@ WEIR_TABLE(ReplacedIds, replaced_ids, table<&Tables::replaced_ids>(kVersionOfLev
 WEIR_TABLE(Retractions, retractions, table<&Tables::retractions>(kVersionOfLevel9, 70), kRetractionsLifecycle)
 WEIR_TABLE(DroppedRetractions, dropped_retractions, table<&Tables::dropped_retractions>(kVersionOfLevel9, 71),
            kUnaffected)
+WEIR_TABLE(LetterTopics, letter_topics, table<&Tables::letter_topics>(kVersionOfLevel9, 61), kLetterTopicsLifecycle)

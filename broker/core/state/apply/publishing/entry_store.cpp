@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/copy_rules.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
@@ -73,6 +74,7 @@ void EntryStore::begin_request(const PublishPlan& plan) {
     (plan.origin == kFromCommit ? deferred_.staged : deferred_.delayed) = request.takes;
   } else if (is_batch()) {
     deferred_.commits = request.commits;
+    track_copies(scope_, events_, request);
     if (request.request_id.empty()) { return; }
     const storage::IdHash key = hash_of_batch(request.request_id);
     const storage::IdPlace place{.log_index = entry_.index, .ordinal = cursor_.request};

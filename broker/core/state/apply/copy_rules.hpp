@@ -1,0 +1,15 @@
+// What apply does so that no dead letter or replayed one escapes a removal, from Level::selected_removals on
+// (docs/design/state.md#removing-events). Runs on the core strand. Deterministic.
+#pragma once
+
+#include "broker/core/state/apply/topic_lifecycle.hpp"
+#include "broker/core/state/entries/decoded_entry.hpp"
+
+namespace weir::broker {
+
+/// Call it before an entry without events is applied.
+void track_copies(const EntryScope& scope, const DecodedEntry& entry);
+/// Call it for each batch that is stored.
+void track_copies(const EntryScope& scope, const wire::PublishView& events, const wire::RequestView& request);
+
+}  // namespace weir::broker
