@@ -19,7 +19,7 @@ inline constexpr std::string_view kReplayPrefix = "$replay/";
 
 /// No topic. An expectation with this name is for the incarnation of the topic that the one before it names.
 inline constexpr std::string_view kIncarnationName = "$incarnation";
-/// No topic either. A write of copies expects RemovedEvents::last_entry to be what it was before they were read.
+/// No topic either. A write of copies names RemovedEvents::last_entry as it was before they were read.
 inline constexpr std::string_view kLastRemovalName = "$removal";
 
 /// Sorts behind all of their names, and before all others.

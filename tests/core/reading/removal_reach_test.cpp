@@ -137,6 +137,26 @@ TEST_F(ReachOfRemoval, HasALetterThatIsStoredBeforeItsWriteAndRefusesOneAfterIt)
   EXPECT_EQ(read(FromEarliest{}, "dead"), "1") << "the letter of a later event stays with that";
 }
 
+TEST_F(ReachOfRemoval, RefusesOnlyCopiesOfEventsThatMayBeGone) {
+  add_group();
+  publish("abcde");
+  EXPECT_EQ(remove(4), "1");
+  const auto replay_of = [this](const std::string& position) {
+    return expecting({.events = {{.topic = replay_topic("g"), .id = position}}});
+  };
+  const std::vector<Request> letters{dying(0), dying(1), dying(2)};
+  const std::vector<Request> replays{replay_of("1"), replay_of("2")};
+  EXPECT_EQ(remove(1), "1");
+  EXPECT_EQ(on.publish(letters[0]), "0@6");
+  EXPECT_EQ(on.publish(replays[0]), "0@7");
+  EXPECT_EQ(on.publish(letters[1]), "moved_on(0)");
+  EXPECT_EQ(on.publish(replays[1]), "moved_on(0)");
+  purge();
+  on.restart();
+  EXPECT_EQ(on.publish(replays[1]), "moved_on(0)") << "the removed event has lost its row";
+  EXPECT_EQ(on.publish(letters[2]), "moved_on(0)") << "nothing says any more which events have gone";
+}
+
 TEST_F(ReachOfRemoval, HasDelayedEventsAlsoIfTheyArriveMeanwhile) {
   const Event later{.id = "1", .source = "erika", .due = due_after(3'600'000)};
   on.publish({.events = {later, {.source = "erika", .due = due_after(500)}, {.source = "bob", .due = due_after(500)}}});

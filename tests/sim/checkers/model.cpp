@@ -16,6 +16,7 @@ void Model::apply(const raft::Entry& entry) {
   if (level_ < wire::kLevelServed && !is_of_members && entry.command != Command::level) {
     return verdict_.fail("entry " + std::to_string(entry.index.value) + " is committed below the level that is served");
   }
+  if (entry.command == Command::retain || entry.command == Command::pack) { removal_before_loss_ = last_removal_; }
   apply_content(entry);
   schedule_.end_entry();
   if (events_.empty() && claim_entries_.empty() && packs_.empty()) { first_index_ = entry.index.next(); }
@@ -103,6 +104,7 @@ void Model::apply(const wire::GroupEntry& entry) {
   pass(entry.time_ms);
   for (const auto& change : entry.changes) {
     if (change.start == wire::GroupStart::time && change.to != Position{}) { check_start(change); }
+    if (change.action == wire::GroupAction::remove) { removal_before_loss_ = last_removal_; }
     groups_.apply(change, log());
   }
 }

@@ -242,6 +242,8 @@ class Model {
   void apply_letter(const wire::EventView& letter, const wire::GroupPosition& commit);
   [[nodiscard]] bool accepts(const wire::PublishView& entry, const wire::RequestView& request);
   [[nodiscard]] bool meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const;
+  [[nodiscard]] bool may_copy(const wire::PublishView& entry, const wire::RequestView& request,
+                              raft::Index read_after) const;
   std::uint64_t store(const wire::EventView& event);
 
   // --- keys of batches (model_batch_keys.cpp)
@@ -383,6 +385,7 @@ class Model {
   raft::Index erasure_at_;  ///< the latest ERASE entry
   raft::Index erasure_to_;
   raft::Index last_removal_;
+  raft::Index removal_before_loss_;  ///< last_removal_ before the last entry that may have ended events otherwise
   raft::Index selects_from_{kNumberLimit};  ///< the entry that raised the level to Level::selected_removals
   raft::Index first_index_{1};
   std::vector<raft::Index> first_indexes_;  ///< after each entry

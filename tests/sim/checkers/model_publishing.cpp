@@ -143,7 +143,9 @@ bool Model::accepts(const wire::PublishView& entry, const wire::RequestView& req
 /// Clients here expect an offset of a topic's first partition. Their events must not go to another.
 bool Model::meets_expectations(const wire::PublishView& entry, const wire::RequestView& request) const {
   return std::ranges::all_of(request.expectations, [&](const wire::Expectation& expectation) {
-    if (expectation.topic == broker::kLastRemovalName) { return expectation.next.value == last_removal_.value; }
+    if (expectation.topic == broker::kLastRemovalName) {
+      return may_copy(entry, request, raft::Index{expectation.next.value});
+    }
     for (std::uint32_t i = 0; i < request.event_count; ++i) {
       const std::string_view name = entry.event(request.first_event + i).topic;
       if (topic_in(name) == expectation.topic && name != expectation.topic) { return false; }

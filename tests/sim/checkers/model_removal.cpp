@@ -2,6 +2,7 @@
 // model checks each event of it.
 #include <algorithm>
 #include <ranges>
+#include <string>
 
 #include "tests/sim/checkers/model.hpp"
 
@@ -98,6 +99,17 @@ void Model::check_key_ends(const ModelEvent& event) {
     ++coverage_.inherited_timers;
     return;
   }
+}
+
+bool Model::may_copy(const wire::PublishView& entry, const wire::RequestView& request, raft::Index read_after) const {
+  if (read_after == last_removal_) { return true; }
+  if (read_after <= removal_before_loss_) { return false; }
+  for (std::uint32_t i = 0; i < request.event_count; ++i) {
+    const std::uint64_t source = request.commits.empty() ? std::stoull(std::string(entry.id(request.first_event + i)))
+                                                         : request.commits.front().position.value;
+    if (events_.at(source - 1).is_withdrawn) { return false; }
+  }
+  return true;
 }
 
 void Model::note_copy(std::uint64_t source) {

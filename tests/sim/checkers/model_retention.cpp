@@ -166,6 +166,9 @@ void Model::raise_floor(Topic& topic, std::uint64_t first_offset) {
 /// longer.
 void Model::apply(const wire::TopicEntry& entry) {
   pass(entry.time_ms);
+  if (std::ranges::count(entry.changes, wire::TopicAction::remove, &wire::TopicChange::action) > 0) {
+    removal_before_loss_ = last_removal_;
+  }
   for (const auto& change : entry.changes) {
     if (change.action == wire::TopicAction::remove_events) {
       withdraw(change);

@@ -12,4 +12,8 @@ void track_copies(const EntryScope& scope, const DecodedEntry& entry);
 /// Call it for each batch that is stored.
 void track_copies(const EntryScope& scope, const wire::PublishView& events, const wire::RequestView& request);
 
+/// Whether the copies of this request may be stored. They were read while `read_after` was the last removal.
+[[nodiscard]] bool may_store_copies(const RemovedEvents& removed, const wire::PublishView& events,
+                                    const wire::RequestView& request, raft::Index read_after);
+
 }  // namespace weir::broker

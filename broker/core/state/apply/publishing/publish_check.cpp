@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/apply/copy_rules.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "raft/check.hpp"
@@ -266,7 +267,9 @@ PublishCheck::Response PublishCheck::expectations_hold() {
                            .detail = "the tag belongs to an earlier topic of this name; HEAD returns the current tag"};
     }
     if (expectation.topic == kLastRemovalName && state_.level() >= wire::Level::selected_removals) {
-      if (tables_.removed_events.last_entry().value == expectation.next.value) { continue; }
+      if (may_store_copies(tables_.removed_events, events_, plan_.request, raft::Index{expectation.next.value})) {
+        continue;
+      }
       return wire::refusal(wire::RefusalKind::moved_on, "events were removed meanwhile; nothing was stored, try again");
     }
     before = expectation.topic;

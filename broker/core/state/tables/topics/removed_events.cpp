@@ -50,6 +50,10 @@ void RemovedEvents::note_entry(raft::Index index) {
   is_saved_ = false;
 }
 
+void RemovedEvents::note_loss() {
+  if (std::exchange(last_before_loss_, last_entry_) != last_entry_) { is_saved_ = false; }
+}
+
 void RemovedEvents::erase(Position position) {
   const auto row = rows_.find(position);
   if (row == rows_.end()) { return; }
@@ -116,7 +120,7 @@ void RemovedEvents::save(ImageWriter& image) const {
   }
   RowWriter writer;
   writer.finish(schema::CreateRemovedEventsDirect(writer.builder(), &positions, &offsets, &topics, replaced_to_.value,
-                                                  last_entry_.value),
+                                                  last_entry_.value, last_before_loss_.value),
                 image);
 }
 
@@ -148,6 +152,7 @@ bool RemovedEvents::restore(ImageReader& image) {
   }
   replaced_to_ = Position{row->replaced_to()};
   last_entry_ = raft::Index{row->last_entry()};
+  last_before_loss_ = raft::Index{row->last_before_loss()};
   return true;
 }
 

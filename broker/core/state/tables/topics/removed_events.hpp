@@ -40,13 +40,17 @@ class RemovedEvents {
   [[nodiscard]] wire::PositionSet within(Position after, Position last) const;
   /// Every event that was removed from a compacted topic had been replaced up to here.
   [[nodiscard]] Position replaced_to() const { return replaced_to_; }
-  /// The last entry with a removal, from Level::selected_removals on. A copy that was read before it is refused.
+  /// The last entry with a removal, from Level::selected_removals on.
   [[nodiscard]] raft::Index last_entry() const { return last_entry_; }
+  /// Whether every event that has gone since the removal in this entry has a row.
+  [[nodiscard]] bool has_all_since(raft::Index entry) const { return entry > last_before_loss_; }
 
   /// Requires a position that it does not contain.
   void add(Position position, Row row);
   void note_replaced_to(Position position);
   void note_entry(raft::Index index);
+  /// Events may go without getting a row, or lose their rows.
+  void note_loss();
   // --- These pass over positions that it does not contain.
   void erase(Position position);
   void erase(const wire::PositionSet& positions);
@@ -59,7 +63,7 @@ class RemovedEvents {
   [[nodiscard]] bool resume_dropping(std::size_t budget);
 
   // --- as in SavedTable. The table is one row of the schema, which is encoded again only after a change.
-  [[nodiscard]] std::uint64_t digest() const { return digest_ ^ last_entry_.value; }
+  [[nodiscard]] std::uint64_t digest() const { return digest_ ^ last_entry_.value ^ (last_before_loss_.value << 1U); }
   void save(ImageWriter& image) const;
   void begin_saving();
   [[nodiscard]] std::size_t saved_bytes() const { return saved_.size(); }
@@ -74,6 +78,7 @@ class RemovedEvents {
   ByTopic by_topic_;
   Position replaced_to_;
   raft::Index last_entry_;
+  raft::Index last_before_loss_;                    ///< last_entry_ at the last note_loss()
   std::vector<std::pair<TopicId, Offset>> floors_;  ///< below which rows are yet to be dropped
   std::set<TopicId> deleted_;                       ///< given to drop_all(), and not yet without rows
   std::size_t deleted_count_ = 0;                   ///< their rows
