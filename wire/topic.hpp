@@ -148,7 +148,6 @@ struct EventRemoval {
     std::uint64_t timer_due_ms = 0;  ///< finds the timer of its time to live; 0 = it has none
     Position heir = {};              ///< the earlier event of its key that takes the timer over; 0 = the timer ends
     std::uint16_t heir_partition = 0;
-    std::uint64_t id_hash = 0;  ///< finds its id, if that is remembered forever
     friend bool operator==(const Event&, const Event&) = default;
   };
   std::vector<Event> events = {};  ///< ascending by position

@@ -94,7 +94,7 @@ flatbuffers::Offset<flatbuffers::Vector<const fbs::RemovedEventDetail*>> encode_
   std::vector<fbs::RemovedEventDetail> structs;
   structs.reserve(removal.events.size());
   for (const auto& event : removal.events) {
-    structs.emplace_back(event.timer_due_ms, event.heir.value, event.id_hash, event.topic, event.heir_partition,
+    structs.emplace_back(event.timer_due_ms, event.heir.value, event.topic, event.heir_partition,
                          std::to_underlying(event.kind), event.is_replaced);
   }
   return builder.CreateVectorOfStructs(structs);
@@ -113,7 +113,6 @@ void decode_removed_details(const fbs::TopicChange& table, EventRemoval& removal
     event.timer_due_ms = detail.timer_due_ms();
     event.heir = Position{detail.heir()};
     event.heir_partition = detail.heir_partition();
-    event.id_hash = detail.id_hash();
     rules.that(event.kind <= EventRemoval::Kind::delayed, "removed event: a known kind");
     rules.that(event.heir < event.position && event.heir_partition < values::kPartitionsMax,
                "removed event: its heir is an earlier event");

@@ -167,7 +167,7 @@ TEST(TopicEntry, HasDetailsOfRemovedEventsFromTheirLevelOn) {
   EXPECT_EQ(entry.changes.front().level(), Level::selected_removals);
   EXPECT_EQ(decode_topic(encode(entry)).value(), entry) << "none";
   removal.last_removal = raft::Index{0};
-  removal.events = {{Position{9}, Offset{2}, 1, 4, EventRemoval::Kind::letter, true, 5, Position{3}, 2, 77}};
+  removal.events = {{Position{9}, Offset{2}, 1, 4, EventRemoval::Kind::letter, true, 5, Position{3}, 2}};
   EXPECT_EQ(decode_topic(encode(entry)).value(), entry);
   removal.events.back().heir = Position{9};
   EXPECT_FALSE(decode_topic(encode(entry))) << "its own heir";

@@ -210,8 +210,6 @@ void RemovalSearch::select(Search& search, const ReadEvent& event) const {
   selected.key = event.entry->key(event.ordinal);
   selected.is_tombstone = event.entry->is_tombstone(event.ordinal);
   selected.is_of_whole_key = is_original && search.reach.takes_whole_keys();
-  const EventId id{.source = event.entry->source(event.ordinal), .id = event.entry->id(event.ordinal)};
-  if (!id.id.empty() && state_.topics().find_forever(name)) { selected.event.id_hash = hash_of(name, id).low; }
 }
 
 // --- from one stage to the next

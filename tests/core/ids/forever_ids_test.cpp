@@ -135,25 +135,27 @@ TEST(ForeverIds, HaveRoomUpToTheirBound) {
   EXPECT_FALSE(ids.has_room(ForeverIds::bytes_of(id) + 1));
 }
 
-TEST(ForeverIds, AConcealedRowIsFoundCountsTheSameAndIsRestoredInEitherOrder) {
+TEST(ForeverIds, AConcealedRowIsFoundCountsTheSameAndIsRestoredOnce) {
   const EventId id{.source = "erika", .id = "1"};
   ForeverIds ids;
   ids.add(kTopic, kHash, id, row(0));
   std::string source;
-  ids.conceal(kTopic, kHash.low, row(0).position,
-              [&source](TopicId, const EventId& concealed, const ForeverRow&) { source = concealed.source; });
+  ids.begin_concealing();
+  EXPECT_FALSE(ids.resume_concealing(0));
+  EXPECT_TRUE(ids.resume_concealing(1));
+  ForeverIds::Walk walk;
+  ids.visit(walk, SIZE_MAX, [&source](TopicId, const EventId& kept, const ForeverRow&) { source = kept.source; });
   EXPECT_FALSE(source.empty() || source.contains("erika"));
   EXPECT_TRUE(ids.find(kTopic, kHash, id));
   EXPECT_FALSE(ids.find(kTopic, kHash, {.source = "erika", .id = "2"})) << "it has the same hash";
   EXPECT_EQ(ids.bytes(), ForeverIds::bytes_of(id));
   const EventId concealed{.source = source, .id = {}};
-  for (const auto& [first, second] : {std::pair(id, concealed), std::pair(concealed, id)}) {
-    ForeverIds restored;
-    restored.restore(kTopic, kHash, first, row(0));
-    restored.restore(kTopic, kHash, second, row(0));
-    EXPECT_EQ(restored.size(), 1U);
-    EXPECT_EQ(restored.digest(), ids.digest());
-  }
+  ForeverIds restored;
+  restored.restore(kTopic, {}, concealed, row(0));
+  restored.restore(kTopic, {}, concealed, row(0));
+  EXPECT_EQ(restored.size(), 1U);
+  EXPECT_EQ(restored.digest(), ids.digest());
+  EXPECT_TRUE(restored.find(kTopic, kHash, id));
 }
 
 }  // namespace

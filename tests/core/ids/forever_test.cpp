@@ -268,6 +268,21 @@ TEST_F(Forever, Fault027AStartKnowsThemThoughTheirDeltaIsGone) {
   EXPECT_EQ(store("b"), "1@2d");
 }
 
+TEST_F(Forever, FromAnEarlierLevelKeepOnlyTheirDigestsAlsoIfTheirEventsAreGone) {
+  Saved saved(log);
+  log.change(forever());
+  store("erika-1", "body", "erika");
+  claim("erika-2");
+  retain_nothing();
+  saved.save();
+  log.apply(level_entry(wire::Level::selected_removals));
+  saved.restart();  // from a delta that has their text, with the digest of the concealed rows
+  saved.restate(SIZE_MAX);
+  EXPECT_THAT(log.state.take_delta(), testing::Not(HasSubstr("erika")));
+  EXPECT_EQ(store("erika-1", "body", "erika"), "0@1d");
+  EXPECT_EQ(store("erika-2"), "id_claimed(0)");
+}
+
 TEST_F(Forever, AStateWithoutADeltaThatHasThemIsRefused) {
   log.change(forever());
   store("a");

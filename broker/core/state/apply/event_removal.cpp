@@ -88,13 +88,12 @@ struct Going {
 }
 
 /// Takes the event out of every table that has something of it. Erasure does the rest.
-void remove_stored(const EntryScope& scope, const Going& going, DeltaWriter& delta) {
+void remove_stored(const EntryScope& scope, const Going& going) {
   Tables& tables = scope.tables;
   const wire::EventRemoval::Event& event = going.event;
   tables.removed_events.add(event.position, {.topic = going.partition, .offset = event.offset});
   tables.topics.note_hole(going.partition);
   tables.key_timers.hand_over({event.timer_due_ms, event.position}, event.heir, event.heir_partition);
-  if (event.id_hash != 0) { tables.ids.conceal_forever(going.topic(), event.id_hash, event.position, delta); }
   if (keeps_latest_events(scope.state, going.topic())) {
     tables.removed_events.note_replaced_to(scope.state.last_position());
   }
@@ -127,7 +126,7 @@ void record_for_readers(const EntryScope& scope, const std::vector<Going>& going
 
 }  // namespace
 
-wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked, DeltaWriter& delta) {
+wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked) {
   Tables& tables = scope.tables;
   const wire::EventRemoval& removal = asked.removal;
   wire::TopicChanged result{.what = wire::TopicWhat::unchanged, .settings = {}, .first_offset = {}, .next_offset = {}};
@@ -142,7 +141,7 @@ wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& as
       still_there(tables, removal.has_details ? removal.events : detailed(removal, named.value()));
   if (auto refused = check_removal(scope, removal, going)) { return *std::move(refused); }
   for (const Going& each : going) {
-    each.is_stored() ? remove_stored(scope, each, delta) : end_delayed(tables, each.event.position);
+    each.is_stored() ? remove_stored(scope, each) : end_delayed(tables, each.event.position);
     ++(each.event.kind == wire::EventRemoval::Kind::original ? result.removed_count : result.copy_count);
   }
   record_for_readers(scope, going);

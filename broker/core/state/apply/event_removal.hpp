@@ -2,12 +2,11 @@
 #pragma once
 
 #include "broker/core/state/apply/topic_lifecycle.hpp"
-#include "broker/core/state/tables/ids/state_delta.hpp"
 #include "wire/outcome.hpp"
 
 namespace weir::broker {
 
 /// Requires TopicAction::remove_events. Events that have gone since they were found are passed over.
-[[nodiscard]] wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked, DeltaWriter& delta);
+[[nodiscard]] wire::Outcome remove_events(const EntryScope& scope, const wire::TopicChange& asked);
 
 }  // namespace weir::broker

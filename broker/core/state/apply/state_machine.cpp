@@ -113,7 +113,7 @@ bool StateMachine::follow_up(std::size_t looks) {
              forget_forever) &&
          tables_.key_timers.drop_cancelled(looks) && tables_.key_timers.drop_erased(tables_.topics, looks) &&
          tables_.removed_events.resume_dropping(looks) && applying_->transactions.go_on(looks) &&
-         applying_->reasons.go_on(*this, tables_.groups, looks);
+         applying_->reasons.go_on(*this, tables_.groups, looks) && tables_.ids.resume_concealing(looks);
 }
 
 Applied StateMachine::apply(const Past& past, const IdHashes& hashes) {
@@ -156,7 +156,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     return wire::refusal(wire::RefusalKind::level_too_low, "the change needs level " + to_string(asked.level()));
   }
   if (asked.action == wire::TopicAction::erase_key) { return erase_key(scope(), asked); }
-  if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked, delta_); }
+  if (asked.action == wire::TopicAction::remove_events) { return remove_events(scope(), asked); }
   if (auto refused = check_conditions(asked, *this)) { return *std::move(refused); }
   if (asked.is_of_pattern()) {
     wire::Outcome outcome = tables_.topics.change(asked, {});
@@ -303,6 +303,7 @@ void StateMachine::raise_level(wire::Level level) {
     tables_.topics.date_earlier_losses(applied_index_, tables_.packs.last_position());
   }
   if (level_since(wire::Level::exact_floors) == applied_index_) { erase_earlier_keys(scope()); }
+  if (level_since(wire::Level::selected_removals) == applied_index_) { tables_.ids.begin_concealing(); }
   if (erased_all) { return; }
   // What was removed before there were packs may still be on the disks.
   if (tables_.topics.some_removed_to() != Position{} || tables_.topics.live_count() < tables_.topics.size()) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/core/state/apply/state_machine.hpp"
+#include "broker/core/state/tables/ids/concealed_id.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
@@ -106,7 +107,10 @@ std::expected<void, std::string> StateMachine::add_delta(std::string_view delta)
 void StateMachine::restore_forever_id(TopicId topic, const EventId& id, const ForeverRow& row) {
   const Topic& known = tables_.topics[topic];
   if (known.dedup.forever_from == raft::Index{} || row.log_index < known.dedup.forever_from) { return; }
-  tables_.ids.restore_forever(topic, hash_of(known.name, id), id, row);
+  const storage::IdHash hash = hash_of(known.name, id);
+  std::optional<ConcealedId> concealed;
+  const EventId kept = ConcealedId::is_one(id) ? id : ConcealedId::kept_at(level(), hash.low, id, concealed);
+  tables_.ids.restore_forever(topic, hash, kept, row);
 }
 
 std::expected<void, std::string> StateMachine::finish_restore() {

@@ -53,15 +53,10 @@ class ForeverIds::Table {
     return std::nullopt;
   }
 
-  [[nodiscard]] std::optional<std::size_t> number_of(std::uint64_t hash, Position position) const {
-    for (std::uint32_t at = first_of(hash); at != 0; at = rows_[at - 1].next) {
-      if (rows_[at - 1].hash == hash && rows_[at - 1].row.position == position) { return at - 1; }
-    }
-    return std::nullopt;
-  }
-
-  void rename(std::size_t number, const EventId& id) {
+  void conceal(std::size_t number) {
     Slot& slot = rows_[number];
+    const ConcealedId concealed(slot.hash, slot.id());
+    const EventId id = concealed.view();
     slot.text = keep(id);
     slot.source_size = static_cast<std::uint16_t>(id.source.size());
     slot.id_size = static_cast<std::uint16_t>(id.id.size());
@@ -177,29 +172,26 @@ void ForeverIds::add(TopicId topic, storage::IdHash hash, const EventId& id, con
 }
 
 void ForeverIds::restore(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row) {
-  const bool is_concealed = ConcealedId::is_one(id);
-  if (is_concealed) { hash.low = ConcealedId::hash_of(id); }
-  const auto table = tables_.find(topic);
-  const auto number = table == tables_.end() ? std::nullopt : table->second->number_of(hash.low, id);
-  if (!number) { return add(topic, hash, id, row); }
-  if (is_concealed && !ConcealedId::is_one(table->second->id(*number))) { rename(topic, *number, id); }
+  if (ConcealedId::is_one(id)) { hash.low = ConcealedId::hash_of(id); }
+  if (!find(topic, hash, id)) { add(topic, hash, id, row); }
 }
 
-void ForeverIds::conceal(TopicId topic, std::uint64_t hash, Position position, const Visit& changed) {
-  const auto table = tables_.find(topic);
-  const auto number = table == tables_.end() ? std::nullopt : table->second->number_of(hash, position);
-  if (!number || ConcealedId::is_one(table->second->id(*number))) { return; }
-  rename(topic, *number, ConcealedId(hash, table->second->id(*number)).view());
-  changed(topic, table->second->id(*number), table->second->row(*number));
-}
-
-void ForeverIds::rename(TopicId topic, std::size_t number, const EventId& id) {
-  Table& table = *tables_.at(topic);
-  const ForeverRow& row = table.row(number);
-  const std::uint64_t difference = digest_of(topic, table.id(number), row) ^ digest_of(topic, id, row);
-  table.rename(number, id);
-  table.add_to_digest(difference);
-  digest_ ^= difference;
+bool ForeverIds::resume_concealing(std::size_t budget) {
+  if (!concealing_) { return true; }
+  Walk& walk = *concealing_;
+  for (auto each = tables_.lower_bound(TopicId{walk.topic}); each != tables_.end(); ++each) {
+    if (each->first.value != walk.topic) { walk = {.topic = each->first.value}; }
+    for (Table& table = *each->second; walk.row < table.size(); ++walk.row, --budget) {
+      if (budget == 0) { return false; }
+      const std::uint64_t before = digest_of(each->first, table.id(walk.row), table.row(walk.row));
+      table.conceal(walk.row);
+      const std::uint64_t difference = before ^ digest_of(each->first, table.id(walk.row), table.row(walk.row));
+      table.add_to_digest(difference);
+      digest_ ^= difference;
+    }
+  }
+  concealing_.reset();
+  return true;
 }
 
 void ForeverIds::clear(TopicId topic) {

@@ -1,5 +1,5 @@
 // Ids that outlive their events (docs/design/publishing.md#ids-kept-forever). Exact: a row contains the whole source
-// and id or, once its event is removed, their cryptographic digest. A hash only says where to look.
+// and id or, from level 9 on, their cryptographic digest. A hash only says where to look.
 // Runs on the core strand. Deterministic.
 #pragma once
 
@@ -53,12 +53,14 @@ class ForeverIds {
   [[nodiscard]] std::optional<ForeverRow> find(TopicId topic, storage::IdHash hash, const EventId& id) const;
   /// Requires that the id is not there yet. Never pauses for longer than an allocation of 2 MiB takes.
   void add(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row);
-  /// Adds a row from a delta, in which the same id may occur several times, concealed or not.
+  /// Adds a row from a delta, in which the same id may occur several times.
   void restore(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row);
   using Visit = std::function<void(TopicId, const EventId&, const ForeverRow&)>;
-  /// Replaces the source and id of the event at this position by their digest. `hash` is IdHash::low. Calls `changed`
-  /// if there is such a row.
-  void conceal(TopicId topic, std::uint64_t hash, Position position, const Visit& changed);
+  /// Replaces all sources and ids by their digests. Requires that no row is concealed yet. resume_concealing() must
+  /// finish before the entry is applied.
+  void begin_concealing() { concealing_ = Walk{}; }
+  /// False: `budget` did not suffice.
+  [[nodiscard]] bool resume_concealing(std::size_t budget);
   /// Forgets all ids of a topic at once.
   void clear(TopicId topic);
 
@@ -82,13 +84,12 @@ class ForeverIds {
   static constexpr std::size_t kRowBytes = 80;
   class Table;
 
-  void rename(TopicId topic, std::size_t number, const EventId& id);
-
   std::size_t bytes_max_;
   std::map<TopicId, std::unique_ptr<Table>> tables_;  ///< of the topics that have rows
   std::uint64_t size_ = 0;
   std::size_t bytes_ = 0;
   std::uint64_t digest_ = 0;
+  std::optional<Walk> concealing_;
 };
 
 }  // namespace weir::broker

@@ -39,12 +39,6 @@ void KnownIds::add_forever(TopicId topic, storage::IdHash hash, const EventId& i
   delta.add(topic, id, row);
 }
 
-void KnownIds::conceal_forever(TopicId topic, std::uint64_t hash, Position position, DeltaWriter& delta) {
-  update_index(delta);
-  forever_.conceal(topic, hash, position,
-                   [&delta](TopicId own, const EventId& id, const ForeverRow& row) { delta.add(own, id, row); });
-}
-
 wire::Refused KnownIds::no_room_forever(std::string_view topic) const {
   return {.kind = wire::RefusalKind::quota,
           .event = 0,

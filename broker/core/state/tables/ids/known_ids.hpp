@@ -46,8 +46,6 @@ class KnownIds {
   void add_claim(storage::IdHash hash, storage::IdPlace place, std::uint64_t time_ms, DeltaWriter& delta);
   /// Requires that forever() has room for it and does not have it yet.
   void add_forever(TopicId topic, storage::IdHash hash, const EventId& id, const ForeverRow& row, DeltaWriter& delta);
-  /// ForeverIds::conceal.
-  void conceal_forever(TopicId topic, std::uint64_t hash, Position position, DeltaWriter& delta);
   /// The refusal if it has no room for an id of this topic.
   [[nodiscard]] wire::Refused no_room_forever(std::string_view topic) const;
 
@@ -72,6 +70,9 @@ class KnownIds {
   /// Ids of events and claims in entries before this one.
   void forget_before(raft::Index index) { index_.forget_before(index); }
   void forget_forever(TopicId topic) { forever_.clear(topic); }
+  /// As in ForeverIds. No delta says so: a start conceals what it finds in older ones.
+  void begin_concealing() { forever_.begin_concealing(); }
+  [[nodiscard]] bool resume_concealing(std::size_t budget) { return forever_.resume_concealing(budget); }
   /// Frees memory in small steps, or all at once (DedupIndex).
   void sweep() { index_.sweep(); }
   bool sweep_all(std::size_t ids_max) { return index_.sweep_all(ids_max); }
