@@ -17,6 +17,7 @@
 #include "broker/core/state/apply/reason_erasure.hpp"
 #include "broker/core/state/apply/replaced_ids.hpp"
 #include "broker/core/state/apply/retraction_records.hpp"
+#include "broker/core/state/apply/sender_changes.hpp"
 #include "broker/core/state/apply/topic_lifecycle.hpp"
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/query/topic_condition.hpp"
@@ -163,7 +164,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
     tables_.senders.take(tables_.topics.defaults());
     return outcome;
   }
-  if (auto refused = refuse_senders(asked)) { return *std::move(refused); }
+  if (auto refused = refuse_senders(tables_, asked)) { return *std::move(refused); }
   const bool has_configs = asked.kafka_configs && asked.action != wire::TopicAction::remove;
   if (auto refused = has_configs ? tables_.kafka.notes.refuse(asked, tables_.topics) : std::nullopt) {
     return *std::move(refused);
@@ -179,7 +180,7 @@ wire::Outcome StateMachine::change(const wire::TopicChange& asked) {
       note_removal();
       follow_floors();
     }
-    change_senders(asked, *changed);
+    change_senders(tables_, asked, *changed);
     const bool has_new_configs =
         has_configs && tables_.kafka.notes.set_configs(asked.topic, asked.kafka_configs.value());
     if (has_new_configs && changed->what == wire::TopicWhat::unchanged) { changed->what = wire::TopicWhat::changed; }

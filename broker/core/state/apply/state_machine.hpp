@@ -105,9 +105,6 @@ class StateMachine : public StateView {
   /// The part of such an entry that may take several steps. True: it is finished.
   [[nodiscard]] bool follow_up(std::size_t looks);
   wire::Outcome change(const wire::TopicChange& asked);
-  [[nodiscard]] std::optional<wire::Refused> refuse_senders(const wire::TopicChange& asked) const;
-  /// The topic has changed as asked; its settings for senders follow.
-  void change_senders(const wire::TopicChange& asked, wire::TopicChanged& changed);
   wire::Outcome change(const wire::TokenChange& asked);
   wire::Outcome change(const wire::GroupChange& asked);
   wire::Outcome put_group(const wire::GroupChange& asked);
