@@ -244,6 +244,7 @@ void Node::members_changed() {
 /// A snapshot was installed. All parts see a jump forward, as if everything in between had been applied at once.
 void Node::skipped(raft::Index reached, raft::Entry config) {
   restored();
+  parts_->fetching.log.installed();
   parts_->fetching.keys.installed();
   parts_->writes.skipped(reached);
   parts_->reads.forget_topics();

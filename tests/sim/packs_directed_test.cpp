@@ -18,6 +18,14 @@ void pack_soon(broker::NodeConfig& config) {
   config.packs.merges = false;
 }
 
+void publish_to_each(SimNode& leader, const std::vector<std::string>& topics, const char* body) {
+  wire::PublishBuilder builder;
+  for (const std::string& topic : topics) { builder.add({.topic = topic, .body = body}); }
+  leader.later(0, [&leader, request = *broker::to_write_request(*builder.finish())]() mutable {
+    leader.node().write(std::move(request), 1'000, [](const wire::Outcome&) {});
+  });
+}
+
 TEST(Packs, ADamagedOneIsFetchedAloneWhileApplyWaitsForIt) {
   Script script(3, pack_soon);
   ASSERT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
@@ -64,15 +72,7 @@ TEST(Packs, AReadThatOutlastsASnapshotReportsWhatWasRemovedMeanwhile) {
   const Model& model = script.world.checkers->model;
   script.world.checkers->model.set_default_limits({.age_ms = 0, .bytes = 0, .count = 1});
   const auto publish = [&script](const char* topic, const char* body) {
-    wire::PublishBuilder builder;
-    wire::EventView event;
-    event.topic = topic;
-    event.body = body;
-    builder.add(event);
-    SimNode& leader = script.leader();
-    leader.later(0, [&leader, request = *broker::to_write_request(*builder.finish())]() mutable {
-      leader.node().write(std::move(request), 1'000, [](const wire::Outcome&) {});
-    });
+    publish_to_each(script.leader(), {topic}, body);
     script.run_for(4 * kSecond);
   };
   // Another topic has lost an event, so the read has to search for losses of its own.
@@ -104,6 +104,52 @@ TEST(Packs, AReadThatOutlastsASnapshotReportsWhatWasRemovedMeanwhile) {
   ASSERT_TRUE(batch->has_value());
   ASSERT_TRUE((*batch)->removed.has_value());
   EXPECT_EQ((*batch)->removed->to, Position{1});
+}
+
+void refuse_all_packs(SimNode& node) {
+  node.disk().when_building([&node] {
+    dynamic_cast<SimPackStore&>(*node.disk().packs()).disk().fail_next_put = storage::Errc::disk_full;
+    refuse_all_packs(node);
+  });
+}
+
+TEST(Packs, ABackwardReadThatOutlastsASnapshotFindsEventsThatAreNoLongerPacked) {
+  Script script(3, [](broker::NodeConfig& config) {
+    pack_soon(config);
+    config.checkpoints.applied_bytes = 1;
+    config.log_entries_kept = 0;
+  });
+  refuse_all_packs(script.leader());
+  ASSERT_EQ(script.ask(script.leader(), "a", "a"), "stored 0");
+  SimNode& slow = script.follower();
+  const auto packed_to = [&slow] { return slow.node().state().shelf()->last_position; };
+  ASSERT_TRUE(script.run_until([&] { return packed_to() == Position{1}; }));
+  refuse_all_packs(slow);
+  // Behind so many other topics, the search asks the topic itself for its rows, and learns that the log has none.
+  std::vector<std::string> others(100);
+  std::ranges::generate(others, [number = 0]() mutable { return "other-" + std::to_string(++number); });
+  publish_to_each(script.leader(), others, "x");
+  ASSERT_TRUE(script.run_until([&slow] { return slow.node().state().last_position() == Position{101}; }));
+
+  script.isolate(slow);
+  script.run_for(kSecond);
+  slow.disk().slow_down_reads(30 * kSecond);
+  std::optional<std::expected<broker::ReadBatch, broker::ReadError>> batch;
+  slow.later(0, [&] {
+    slow.node().read(broker::selector_of(std::vector<std::string>{"t"}),
+                     {.after = Position{101}, .direction = broker::Direction::backward}, {},
+                     [&batch](auto read) { batch = std::move(read); });
+  });
+  script.run_for(kSecond / 10);
+  slow.disk().slow_down_reads(0);
+  ASSERT_EQ(script.ask(script.leader(), "b", "b"), "stored 1");
+  script.run_for(14 * kSecond);  // until the connections have broken, with the entries that they held
+  script.world.network->heal_all();
+  ASSERT_TRUE(script.run_until([&] { return packed_to() == Position{}; }));
+  ASSERT_TRUE(script.run_until([&batch] { return batch.has_value(); }, 30 * kSecond));
+
+  ASSERT_TRUE(batch->has_value());
+  EXPECT_THAT((*batch)->events, testing::ElementsAre(testing::Field(&broker::ReadEvent::position, Position{1})));
 }
 
 }  // namespace

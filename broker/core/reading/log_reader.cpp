@@ -25,13 +25,15 @@ struct LogReader::PageRead {
         gaps(reader.state_, page.selector()),
         packs(reader.state_, reader.packs_, reader.pace_, page),
         log(reader.state_, reader.entries_, page),
-        history(packs, log, from.direction) {}
+        history(packs, log, from.direction),
+        installs(reader.installs_) {}
 
   ReadPage page;
   GapSearch gaps;
   PackCursor packs;
   LogCursor log;
   JoinedCursor history;
+  std::uint64_t installs;  ///< as of its beginning
   BatchDone done;
 };
 
@@ -85,6 +87,12 @@ void LogReader::begin_turn(std::shared_ptr<PageRead> read) {
 bool LogReader::go_on(const std::shared_ptr<PageRead>& read, std::size_t looks) {
   using Stop = EventCursor::Stop;
   ReadPage& page = read->page;
+  if (read->installs != installs_) {
+    // What its searches know no longer holds: a snapshot may have events in its log that were packed here.
+    page.is_empty() ? this->read(page.selector(), page.next(), page.limits(), std::move(read->done))
+                    : read->done(page.finish());
+    return true;
+  }
   if (page.is_forward() && !read->gaps.go_on(page.next(), looks)) { return false; }
   if (const auto& gap = read->gaps.gap()) {
     page.note_gap(*gap);

@@ -47,6 +47,9 @@ class LogReader {
   using IdDone = std::move_only_function<void(std::expected<std::optional<wire::Claimed>, ReadError>)>;
   void find_id(wire::IdClaim id, IdDone done);
 
+  /// A snapshot has replaced the state.
+  void installed() { ++installs_; }
+
  private:
   struct Starting;
   struct RowTail;
@@ -79,6 +82,7 @@ class LogReader {
   Turns& turns_;
   std::function<void(const storage::Error&)> damaged_;
   EntryLoader entries_;
+  std::uint64_t installs_ = 0;
   Scope scope_;
 };
 
