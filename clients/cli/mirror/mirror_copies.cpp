@@ -7,7 +7,9 @@
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
 #include "clients/cli/mirror/mirror_event.hpp"
+#include "clients/cpp/keys.hpp"
 #include "clients/cpp/removal.hpp"
+#include "clients/cpp/topics.hpp"
 #include "values/mirror_headers.hpp"
 
 namespace weir::cli {
@@ -19,21 +21,29 @@ constexpr std::size_t kOriginsPerRemoval = 16;
 constexpr std::size_t kTtlTopicsMax = 16;
 constexpr std::size_t kDeferredRemovalsMax = 256;
 
-struct RemovedCopies {
-  std::uint64_t count = 0;
-  std::size_t current = 0;  ///< they stay, as each is its key's current value
-};
-
-client::Result<RemovedCopies> remove_copies(client::Client& target, const CopyNotes::Deferred& copies) {
+client::Result<client::RemovedEvents> remove_copies(client::Client& target, const CopyNotes::Deferred& copies) {
   client::RemoveEventsOptions options;
   options.keep_current = true;
   for (const std::string& origin : copies.origins) {
     options.filter.headers.emplace_back(values::kMirrorOriginHeader, origin);
   }
-  const auto removed = client::remove_events(target, copies.topic, options);
-  if (removed) { return RemovedCopies{.count = removed->events, .current = removed->current.size()}; }
-  if (has_status(removed.error(), 404)) { return RemovedCopies{}; }
-  return std::unexpected(removed.error());
+  auto removed = client::remove_events(target, copies.topic, options);
+  if (!removed && has_status(removed.error(), 404)) { return client::RemovedEvents{}; }
+  return removed;
+}
+
+/// Nothing replaces a value in a closed topic, so the source has erased its key. False: the topic is open.
+client::Result<bool> erase_if_closed(client::Client& target, const std::string& topic,
+                                     const std::vector<client::RemovedEvents::Key>& keys) {
+  const auto info = client::topic_info(target, topic);
+  if (!info) { return std::unexpected(info.error()); }
+  if (!info->topic.closed) { return false; }
+  for (const client::RemovedEvents::Key& each : keys) {
+    if (const auto erased = client::delete_key(target, topic, each.key); !erased) {
+      return std::unexpected(erased.error());
+    }
+  }
+  return true;
 }
 
 }  // namespace
@@ -75,12 +85,12 @@ client::Result<void> MirrorCopies::remove(const MirrorBatch::Step& step) {
     }
     const auto removed = remove_copies(target_.client(), copies);
     if (!removed) { return std::unexpected(removed.error()); }
-    if (!unmarked.empty() && removed->count + removed->current < copies.origins.size()) {
+    if (!unmarked.empty() && removed->events + removed->current.size() < copies.origins.size()) {
       report("the source has removed offset" + unmarked + " of " + retracted.topic +
              "; a copy from before this standby marked its copies may remain");
     }
     // Compaction has taken the event that replaced it at the source. A later one is yet to be copied.
-    if (removed->current == 0) { continue; }
+    if (removed->current.empty()) { continue; }
     if (notes_.deferred.size() < kDeferredRemovalsMax) {
       notes_.deferred.push_back(std::move(copies));
     } else {
@@ -95,8 +105,11 @@ client::Result<void> MirrorCopies::remove_deferred() {
     if (auto may = target_.refuse_if_promoted(); !may) { return may; }
     const auto removed = remove_copies(target_.client(), notes_.deferred.back());
     if (!removed) { return std::unexpected(removed.error()); }
-    if (removed->current == 0) { continue; }
-    report("a key of " + notes_.deferred.back().topic + " has a current value that the source has removed");
+    if (removed->current.empty()) { continue; }
+    const std::string& topic = notes_.deferred.back().topic;
+    const auto is_erased = erase_if_closed(target_.client(), topic, removed->current);
+    if (!is_erased) { return std::unexpected(is_erased.error()); }
+    if (!*is_erased) { report("a key of " + topic + " has a current value that the source has removed"); }
   }
   return {};
 }

@@ -132,6 +132,14 @@ class Standby(TwoClusters):
         self.once("state", "--standby", "--removals")
         self.assertEqual(self.data_at_target("state"), [2])
 
+    def test_a_key_that_is_erased_from_a_closed_compacted_topic_goes(self):
+        self.set_topic(self.source, "state", {"compact": True})
+        self.publish("state", [{"key": "a", "data": "s3cret"}, {"key": "b", "data": "stays", "last": True}])
+        self.once("state", "--standby", "--removals")
+        self.assertTrue(self.send("DELETE", "keys/state?key=a").json()["erased"])
+        self.once("state", "--standby", "--removals")
+        self.assertEqual(self.data_at_target("state"), ["stays"])
+
     def test_it_names_the_removal_of_a_copy_without_an_origin_and_continues(self):
         self.publish("chat", [{"data": "old"}])
         self.once("chat")
