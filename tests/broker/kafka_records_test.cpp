@@ -241,6 +241,11 @@ TEST_F(CopiedRecord, LosesTheRouteOfAMirror) {
   EXPECT_EQ(produced(), "/ created $created");
 }
 
+TEST_F(CopiedRecord, LosesWhatEndsTheCopyOfAStandby) {
+  fetch({.headers = {{"weir-mirrored-at", "e22qpnbaw.7"}, {"weir-mirrored-ttl", "1h"}, {"created", "c"}}, .body = "b"});
+  EXPECT_EQ(produced(), "/ created $created");
+}
+
 TEST_F(CopiedRecord, IsTakenEvenIfItsEventHasAllTheHeadersThatItCan) {
   const std::string value((kKeptHeaderBytesMax / kKeptHeadersMax) - 1, 'v');
   wire::EventView event{.id = "i", .source = "s", .content_type = "text/plain", .body = "b"};

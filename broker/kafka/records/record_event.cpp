@@ -62,9 +62,10 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 }
 
 /// Programs copy all headers of an input to what they derive from it. With its input's route, a derived event would
-/// never be mirrored to the clusters that the input has passed.
+/// never be mirrored to the clusters that the input has passed. At a standby, it would end with its input.
 [[nodiscard]] bool is_never_stored(std::string_view name) {
-  return name == kCopyHeader || name == values::kMirrorRouteHeader;
+  return name == kCopyHeader || name == values::kMirrorRouteHeader || name == values::kMirrorOriginHeader ||
+         name == values::kMirrorTtlHeader;
 }
 
 }  // namespace
