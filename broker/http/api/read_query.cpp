@@ -330,7 +330,8 @@ std::expected<EventFilter, values::InputError> parse_filter(const FilterTerms& t
   for (const std::string_view term : headers) {
     const std::string_view name = term.substr(0, term.find(':'));
     if (name == term || !is_token(name)) {
-      return std::unexpected("header must be NAME:VALUE, with an HTTP token as its name, not " + values::quoted(term));
+      // The term is not quoted, as the audit trail has this text.
+      return std::unexpected("header must be NAME:VALUE, with an HTTP token as its name");
     }
     filter.headers[to_lower(name)].emplace(term.substr(name.size() + 1));
   }

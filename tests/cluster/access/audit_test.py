@@ -102,6 +102,9 @@ class AuditTrail(unittest.TestCase):
         self.broker.client.request("POST", "/v1/events/chat?key=erika&source=erika", "1", {"Weir-H-To": "erika"})
         self.broker.client.request("DELETE", "/v1/events/chat?%6Bey=erika&timeout=50s&source=erika&header=to:erika")
         self.lines(request="DELETE /v1/events/chat?timeout=50s", outcome="removed 1 events")
+        self.broker.client.request("DELETE", "/v1/events/chat?header=to%3Derika")
+        self.lines(request="DELETE /v1/events/chat", status=400)
+        self.assertNotIn("erika", self.broker.log_text())
 
     def test_denials_are_logged_in_all_protocols_without_the_query_and_at_a_bounded_rate(self):
         reader = self.cluster.create_token("reader", "sub:a")
