@@ -40,6 +40,11 @@ using Checked = std::expected<void, values::InputError>;
   return check_text("the key", event.key, kKeyBytesMax);
 }
 
+[[nodiscard]] inline Checked check_key_bytes(std::string_view key) {
+  if (key.size() <= kKeyBytesMax) { return {}; }
+  return std::unexpected(values::over_limit("the key must have at most " + std::to_string(kKeyBytesMax) + " bytes"));
+}
+
 [[nodiscard]] bool has_header(const auto& headers, std::string_view wanted) {
   return std::ranges::any_of(headers, [wanted](const auto& header) {
     const auto& [name, value] = header;

@@ -28,11 +28,6 @@ constexpr std::string_view kJson = "application/json";
 constexpr std::string_view kText = "text/plain";
 constexpr std::string_view kOctets = "application/octet-stream";
 
-Checked check_key_bytes(std::string_view key) {
-  if (key.size() <= kKeyBytesMax) { return {}; }
-  return std::unexpected(values::over_limit("the key must have at most " + std::to_string(kKeyBytesMax) + " bytes"));
-}
-
 Checked check_header(std::string_view name, std::string_view value) {
   if (!is_token(name)) { return std::unexpected("the name of a stored header must be an HTTP token"); }
   if (!is_plain_value(value)) {

@@ -99,9 +99,9 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
   }
   // Whatever key Kafka's producers or `key_base64` have stored can be deleted.
   const bool deletes_key = request.method == Method::delete_;
-  if (auto checked = deletes_key ? check_id_and_source(event, limits) : check_identity(event, limits); !checked) {
-    return checked;
-  }
+  Checked checked = deletes_key ? check_id_and_source(event, limits) : check_identity(event, limits);
+  if (checked) { checked = check_key_bytes(event.key); }
+  if (!checked) { return checked; }
   const auto deliver_at = query.get("deliver_at");
   auto due = parse_due(query.get("delay") || deliver_at ? query.get("delay") : request.field("weir-delay"), deliver_at);
   if (!due) { return std::unexpected(std::move(due.error())); }

@@ -164,7 +164,6 @@ Answer give_up_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   const auto number = parse_unsigned(pack);
   if (!number) { co_return to_response(bad_request("name a pack by its number, as in bad_packs of GET /v1/cluster")); }
-  // A dry_run in the body must not be overlooked.
   const auto query = Query::parse(request->query, {"dry_run"});
   if (!query) { co_return to_response(bad_request(query.error())); }
   const auto is_dry_run = values::parse_bool(query->get("dry_run").value_or("false"));

@@ -69,6 +69,10 @@ class Omissions(ApiCase):
         wait_until(lambda: [self.count(topic) for topic in limits] == kept, 30, "retention takes only the others")
         self.assertEqual(self.ask(200, "PATCH", "/v1/topics/keys/own", {"compact": False}, dry_run=1)["events"], 2)
 
+    def test_a_deleted_key_is_no_longer_than_a_published_one(self):
+        self.ask(201, "DELETE", "/v1/keys/long", key="k" * 1024)
+        self.refused(400, "bad-request", "DELETE", "/v1/keys/long", key="k" * 1025)
+
     def test_no_removal_has_a_default_for_what_it_removes(self):
         self.put(201, "closed", EXEMPT)
         self.publish([1, 2], "closed")
