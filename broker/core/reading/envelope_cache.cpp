@@ -54,6 +54,8 @@ void EnvelopeCache::continue_later(const FetchPtr& fetch) {
 
 void EnvelopeCache::read_pack(const FetchPtr& fetch) {
   const Shelf& shelf = *node_.state.shelf();
+  // A snapshot that was installed during the wait may have fewer packs.
+  if (fetch->places.begin()->first > shelf.last_position) { return read_log(fetch); }
   const std::size_t pack = shelf.first_after(fetch->places.begin()->first.prev());
   const Position end = pack < shelf.packs.size() ? shelf.packs[pack].row.last_position : shelf.last_position;
   std::vector<Position> positions;

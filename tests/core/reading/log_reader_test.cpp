@@ -3,11 +3,14 @@
 
 #include <algorithm>
 
+#include "broker/core/reading/envelope_cache.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/state/query/topic_search.hpp"
 #include "raft/random.hpp"
 #include "tests/support/core/fakes.hpp"
 #include "tests/support/core/samples.hpp"
+#include "wire/entry_checksum.hpp"
+#include "wire/pack_entry.hpp"
 
 namespace weir::broker::test {
 namespace {
@@ -58,6 +61,12 @@ class Reading : public testing::Test {
     }
     return found;
   }
+  void be_busy(std::size_t bytes) {
+    for (int i = 0; i < 20; ++i) {
+      pace.applied(1, bytes);
+      pace.tick(paced_us += 10'000);
+    }
+  }
 
   Applying log;
   FakeDisk disk;
@@ -75,6 +84,7 @@ class Reading : public testing::Test {
                    turns,
                    [this](const storage::Error& error) { damages.push_back(error.text); }};
   std::uint64_t next_time_ms = 1'000;
+  std::uint64_t paced_us = 1'000'000;
   const Selector a = selector_of({"a"});
   const Selector all = selector_of({"**"});
 };
@@ -313,13 +323,6 @@ TEST_F(Reading, SaysDamagedWhenTheDiskGivesNothingOrWrongBytes) {
 TEST_F(Reading, OfOldEventsWaitsForItsTurnWhilePublishersAreBusy) {
   publish_each(std::vector<std::string>(20, "a"));
   cache = EntryCache(0);
-  std::uint64_t now_us = 1'000'000;
-  const auto be_busy = [&](std::size_t bytes) {
-    for (int i = 0; i < 20; ++i) {
-      pace.applied(1, bytes);
-      pace.tick(now_us += 10'000);
-    }
-  };
   be_busy(std::size_t{1} << 20U);
   pace.fetched(std::size_t{1} << 30U);  // by others
   std::size_t count = 0;
@@ -331,6 +334,33 @@ TEST_F(Reading, OfOldEventsWaitsForItsTurnWhilePublishersAreBusy) {
   be_busy(0);
   disk.finish_all();
   EXPECT_GT(count, 0U);
+}
+
+TEST_F(Reading, OfEnvelopesTurnsToTheLogIfASnapshotWithFewerPacksArrivesWhileItWaits) {
+  publish_each({"a"});
+  Applying other;
+  other.apply(log.log.front());
+  other.apply(level_entry(wire::Level::packs));
+  raft::Entry cut = noop_entry(3);
+  cut.command = raft::Command::pack;
+  cut.data = wire::encode(wire::PackEntry{.time_ms = 1'000, .action = wire::PackAction::cut, .last = raft::Index{1}});
+  cut.checksum = wire::entry_checksum(cut.command, cut.data.view());
+  other.apply(cut);
+  other.state.finish_pack(3, std::nullopt, {});
+  std::swap(log.state, other.state);
+  ASSERT_EQ(log.state.shelf()->last_position, Position{1});
+  be_busy(std::size_t{1} << 20U);
+  pace.fetched(std::size_t{1} << 30U);  // by others
+
+  const Scope scope;
+  EnvelopeCache envelopes({.state = log.state, .log = reader, .packs = packs, .pace = pace, .turns = turns}, scope,
+                          "a");
+  envelopes.fetch({{Position{1}, Offset{0}}}, SIZE_MAX, [](std::size_t /*bytes*/) {});
+  ASSERT_EQ(pace.waited(), 1U);
+  std::swap(log.state, other.state);
+  be_busy(0);
+  disk.finish_all();
+  EXPECT_NE(envelopes.find(Position{1}), nullptr);
 }
 
 TEST_F(Reading, AnswersStoppingWhenTheReaderIsGone) {
