@@ -50,19 +50,6 @@ client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error
   return error;
 }
 
-std::string how_to_reset(const MirrorTarget& target) {
-  return "; give this mirror another --name, or remove the topic " + target.topic() + " to reset it";
-}
-
-/// The source decides whether a checkpoint of an earlier epoch holds.
-client::Error explained_stop(client::Error error, const MirrorRules& rules, const MirrorTarget& target) {
-  if (has_problem(error, "epoch-changed") && target.checkpoint()) {
-    error.text = "the mirror '" + rules.name + "' is at " + target.checkpoint()->cursor +
-                 ", in another cluster or among the events that a restore has lost" + how_to_reset(target);
-  }
-  return error;
-}
-
 }  // namespace
 
 MirrorCopier::MirrorCopier(client::ClientOptions source, client::ClientOptions target, MirrorRules rules,
@@ -85,7 +72,7 @@ client::Result<void> MirrorCopier::run() {
     const auto copied = standby_ ? copy_to_standby(batch) : copy_batch(batch);
     if (!copied) { return std::unexpected(copied.error()); }
     if (*copied == Copied::resumed) { continue; }
-    if (batch.stop) { return from_cluster("source", explained_stop(*std::move(batch.stop), rules_, target_)); }
+    if (batch.stop) { return from_cluster("source", target_.explained_stop(*std::move(batch.stop))); }
     if (auto finished = finish_removals(batch); !finished) { return finished; }
     if (batch.is_last) { break; }
   }
@@ -197,13 +184,6 @@ client::Result<void> MirrorCopier::open_standby() {
     overlap_to_ = topics->empty() ? 0 : source_.end_position();
     copies_.resume({.unmarked_to = overlap_to_});
   }
-  if (const auto& last = target_.checkpoint(); last && !last->cursor.empty()) {
-    // Another cluster's settings and delayed events would replace those of the source.
-    const auto page = read_one_event(source_.client(), rules_.pattern, "after:" + last->cursor, "application/json");
-    if (!page && (has_problem(page.error(), "epoch-changed") || is_transient(page.error()))) {
-      return from_cluster("source", explained_stop(page.error(), rules_, target_));
-    }
-  }
   standby_.emplace(source_.client(), target_, rules_);
   if (const auto followed = follow_source(); !followed) { return std::unexpected(followed.error()); }
   if (!rules_.runs_once) { return {}; }
@@ -224,11 +204,11 @@ client::Result<void> MirrorCopier::seek_to_checkpoint() {
   if (last && last->role == MirrorRole::promoted) { return std::unexpected(target_.refusal_of_promoted()); }
   if (last && last->role == MirrorRole::standby && !rules_.is_standby) {
     return client::failure(client::errc::refused,
-                           "the mirror '" + rules_.name + "' needs --standby" + how_to_reset(target_));
+                           "the mirror '" + rules_.name + "' needs --standby" + target_.how_to_reset());
   }
   if (last && last->pattern != rules_.pattern) {
     return client::failure(client::errc::refused,
-                           "the mirror '" + rules_.name + "' copies " + last->pattern + how_to_reset(target_));
+                           "the mirror '" + rules_.name + "' copies " + last->pattern + target_.how_to_reset());
   }
   if (last) {
     overlap_to_ = last->overlap_to;

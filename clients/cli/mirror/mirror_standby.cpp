@@ -3,6 +3,7 @@
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/mirror/mirror_error.hpp"
+#include "clients/cli/mirror/mirror_read.hpp"
 #include "clients/cli/mirror/mirror_settings.hpp"
 
 namespace weir::cli {
@@ -27,6 +28,13 @@ client::Result<MirrorStandby::Round> MirrorStandby::follow() {
   }
   const auto page = read_feed(source_, pattern_, after_);
   if (!page) { return from_cluster("source", page.error()); }
+  if (const auto& last = target_.checkpoint(); page->is_reset && last && !last->cursor.empty()) {
+    // Another cluster's settings and delayed events would replace those of the source.
+    const auto probe = read_one_event(source_, pattern_, "after:" + last->cursor, "application/json");
+    if (!probe && (has_problem(probe.error(), "epoch-changed") || is_transient(probe.error()))) {
+      return from_cluster("source", target_.explained_stop(probe.error()));
+    }
+  }
   if (auto copied = copy_settings_of(*page); !copied) { return std::unexpected(std::move(copied.error())); }
 
   after_ = page->next_after;

@@ -139,6 +139,19 @@ client::Error MirrorTarget::refusal_of_lost_checkpoints() const {
   return client::failure(client::errc::refused, "the checkpoints in " + topic_ + " are gone").error();
 }
 
+std::string MirrorTarget::how_to_reset() const {
+  return "; give this mirror another --name, or remove the topic " + topic_ + " to reset it";
+}
+
+/// The source decides whether a checkpoint of an earlier epoch holds.
+client::Error MirrorTarget::explained_stop(client::Error error) const {
+  if (has_problem(error, "epoch-changed") && checkpoint_) {
+    error.text = "the mirror '" + topic_.substr(kCheckpointPrefix.size()) + "' is at " + checkpoint_->cursor +
+                 ", in another cluster or among the events that a restore has lost" + how_to_reset();
+  }
+  return error;
+}
+
 client::Error MirrorTarget::refusal_of_promoted() const {
   return {.code = client::errc::refused,
           .text = "this standby was promoted, and takes nothing more from its source; remove the topic " + topic_ +

@@ -56,6 +56,9 @@ class MirrorTarget {
   [[nodiscard]] client::Result<void> refuse_if_promoted();
   [[nodiscard]] client::Error refusal_of_promoted() const;
   [[nodiscard]] client::Error refusal_of_lost_checkpoints() const;
+  /// Adds advice to the source's refusal of checkpoint(). Other errors stay as they are.
+  [[nodiscard]] client::Error explained_stop(client::Error error) const;
+  [[nodiscard]] std::string how_to_reset() const;
   /// Stores the events, which are JSON objects or lists of them without brackets, and `next`.
   /// Refused with "expectation-failed" if checkpoint() is not the last one. Requires load().
   [[nodiscard]] client::Result<StoredBatch> store(std::span<const std::string_view> events, MirrorCheckpoint next,

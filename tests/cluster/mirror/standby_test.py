@@ -186,6 +186,20 @@ class Failover(StandbyCase):
 
 
 class Following(StandbyCase):
+    def test_it_keeps_what_it_holds_when_an_empty_cluster_takes_the_source_s_place(self):
+        self.schedule("jobs", later(2))
+        self.publish("jobs", numbered(0, 1))
+        mirror = self.start("jobs", "--standby")
+        mirror.wait_for(lambda report: (report["copied"], report["held"]) == (1, 2), "all is copied")
+        (broker,) = self.source
+        broker.kill()
+        broker.wipe()
+        broker.start()
+        self.assertEqual(mirror.process.wait(BOUND_S), 1, mirror.text())
+        self.assertIn("in another cluster", mirror.text())
+        self.promote()
+        self.assertEqual(len(waiting(self.target, "jobs")), 2)
+
     def test_what_has_changed_while_the_mirror_was_down(self):
         self.schedule("shop/a", [{"id": str(number), "data": number, "delay": "30d"} for number in range(2500)])
         self.schedule("shop/removed", later(3))
