@@ -16,6 +16,8 @@ namespace {
 
 /// Between attempts while the target fails. Each attempt has already tried all members.
 constexpr std::chrono::milliseconds kMirrorPause{250};
+/// The cause of a long outage may change, and pass to the other cluster.
+constexpr std::chrono::minutes kMirrorFailureRepeat{1};
 /// A standby may have a million events to drop at once.
 constexpr std::size_t kMirrorRequestStepsMax = 10'000;
 /// A checkpoint also moves past events that are not copied, or it would get a gap when their topics are forgotten. That
@@ -369,14 +371,16 @@ client::Result<void> MirrorCopier::resume_after_conflict() {
 bool MirrorCopier::wait_out(const client::Error& error) {
   // Retention and expiry free a quota later at the target than at the source.
   if (rules_.runs_once || !(is_transient(error) || error.is_quota_exceeded())) { return false; }
-  const std::string cluster = error.text.substr(0, error.text.find(':'));
-  if (std::exchange(failing_, cluster) != cluster) { say(escape(error.text) + ", retrying"); }
+  if (!failure_said_at_ || client::Clock::now() >= *failure_said_at_ + kMirrorFailureRepeat) {
+    failure_said_at_ = client::Clock::now();
+    say(escape(error.text) + ", retrying");
+  }
   std::this_thread::sleep_for(kMirrorPause);
   return true;
 }
 
 void MirrorCopier::note_resumed() {
-  if (!failing_.empty()) { say(std::exchange(failing_, {}) + ": resumed"); }
+  if (std::exchange(failure_said_at_, std::nullopt)) { say("resumed"); }
 }
 
 }  // namespace weir::cli

@@ -78,7 +78,8 @@ class MirrorCopier {
   std::string writer_;
   /// Until then, another writer's checkpoint may be the last batch of a process that was killed.
   bool is_only_writer_ = false;
-  std::string failing_;            // the cluster that is being waited for
+  /// Set while a cluster is being waited for.
+  std::optional<client::Deadline> failure_said_at_;
   std::size_t window_ = SIZE_MAX;  // steps in the next request: doubles with a success, halves with a failure
   std::uint64_t duplicates_ = 0;
   std::uint64_t overlap_to_ = 0;  // for the checkpoints
