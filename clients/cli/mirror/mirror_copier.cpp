@@ -66,6 +66,7 @@ client::Result<void> MirrorCopier::run() {
   if (auto opened = open(); !opened) { return opened; }
   while (true) {
     MirrorBatch batch = source_.next(target_.epoch());
+    if (!batch.missed_removals.empty()) { copies_.report(batch.missed_removals); }
     if (rules_.restores) {
       const auto skipped = known_ids_.skip_replaced(batch.steps);
       if (!skipped) { return from_cluster("target", skipped.error()); }
@@ -85,7 +86,6 @@ client::Result<void> MirrorCopier::run() {
 }
 
 client::Result<void> MirrorCopier::finish_removals(const MirrorBatch& batch) {
-  if (!batch.missed_removals.empty()) { copies_.report(batch.missed_removals); }
   while (standby_ && (batch.has_caught_up || batch.is_last)) {
     auto removed = copies_.remove_deferred();
     if (removed) { break; }
