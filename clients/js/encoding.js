@@ -16,7 +16,8 @@ const kEncoder = new TextEncoder();
 
 /**
  * @typedef {import("./weir.js").NewEvent} NewEvent
- * @typedef {{member: string, size: number}} Payload `member`: of the event's JSON object; `size`: as it is stored
+ * @typedef {{member: string, size: number, type?: string}} Payload `member`: of the event's JSON object; `size`: as it
+ *     is stored; `type`: its default content type, if the member implies another
  */
 
 const kHex = Array.from({length: 256}, (_, byte) => byte.toString(16).padStart(2, "0"));
@@ -110,7 +111,7 @@ const bytesPayload = (bytes) => ({member: `"data_base64":"${base64Of(bytes)}"`, 
 /** @param {string} json @returns {Payload} */
 function jsonPayload(json) {
   // A line of ndjson has no room for line breaks, and space around a value is no part of it.
-  if (/^\s|[\r\n]|\s$/.test(json)) return bytesPayload(kEncoder.encode(json));
+  if (/^\s|[\r\n]|\s$/.test(json)) return {...bytesPayload(kEncoder.encode(json)), type: "application/json"};
   return {member: `"data":${json}`, size: utf8Size(json)};
 }
 
@@ -250,7 +251,8 @@ export class EncodedEvents {
     const record = recordOf(event, path);
     const marks = marksOf(event, this.#defaults);
     if (due || record || marks) Object.assign(about, due, record, marks);
-    const {member, size} = payloadOf(event, about.content_type, `${path}data`);
+    const {member, size, type} = payloadOf(event, about.content_type, `${path}data`);
+    about.content_type ||= type;
     if (size > kEventBytesMax) throw tooLarge(`${path}data has ${size} bytes, and an event holds at most 1 MiB`);
     if (this.#size + size > kBatchBytesMax) throw tooLarge("a batch holds at most 8 MiB of payload");
     if (this.lines.length === kBatchEventsMax) throw tooLarge(`a batch holds at most ${kBatchEventsMax} events`);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import {test} from "node:test";
 
+import {WeirEvent} from "../../clients/js/events.js";
 import {connect} from "../../clients/js/weir.js";
 import {fakeBroker, stored} from "./virtual_time.js";
 
@@ -130,4 +131,11 @@ test("nothing is sent for no events, for what is no list of events, or for too m
   await assert.rejects(weir.publishAll("a", Array(65_537).fill({data: 1, id: "x"})), tooLarge);
   assert.equal(asked.length, 0);
   assert.equal((await weir.publishAll("a", Array(8).fill(full))).results.length, 8);
+});
+
+test("data that was read stays JSON, also if its text has line breaks", async () => {
+  const {weir, sent} = client();
+  const base64 = btoa('{"n": 9007199254740993}\n');
+  await weir.publish("a", new WeirEvent({content_type: "application/json", data_base64: base64}).data);
+  assert.deepEqual([sent()[0].content_type, sent()[0].data_base64], ["application/json", base64]);
 });
