@@ -180,8 +180,8 @@ export interface Weir {
   hold<T = any>(topic: string, data: T, options: HoldOptions): Promise<Hold<T>>;
   /**
    * Removes the event at an offset, or all that a read of the topic or pattern with these filters returns, and weir's
-   * own copies of them. Returns how many events. It follows earlier publishes, and is safe to retry; the events of a
-   * request whose response was lost may not be counted. `deadline` holds for each request of up to 1,000 events. In a
+   * own copies of them. Returns how many events. It follows earlier publishes, and is safe to retry; after a lost
+   * response, the error is `outcome-unknown`. `deadline` holds for each request of up to 1,000 events. In a
    * compacted topic, the latest event of a key is the error `conflict`.
    *
    * @example const count = await weir.removeEvents("chat", {key: "ann"});

@@ -260,8 +260,8 @@ class Client:
         keep_current: bool = False,
     ) -> Coroutine[Any, Any, RemovedEvents]:
         """Removes the event at an offset, or all that read() returns for this topic or pattern and these filters, and
-        weir's own copies of them. Returns how many events. It is safe to retry; the events of a request whose response
-        was lost may not be counted. It follows earlier publishes, and precedes later ones of its keys.
+        weir's own copies of them. Returns how many events. It is safe to retry; after a lost response, the error is
+        "outcome-unknown". It follows earlier publishes, and precedes later ones of its keys.
 
         Example::
 
