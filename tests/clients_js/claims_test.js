@@ -60,6 +60,18 @@ test("a worker needs one request for each claim, and gives back what it took whi
   assert.deepEqual(of("nack")[0].body, {lease: "L4", count: "false"});
 });
 
+test("what a handler expects goes with its commit, and a refusal gives the events back", async () => {
+  const batch = () => problem(412, "expectation-failed");
+  const {group, of, verbs, signal, stop} = startGroup({claim: claimed, batch});
+  const errors = [];
+  await group.run(null, (_, tx) => {
+    tx.expect("a", 3);
+    tx.expect("b", {next: 4, partition: 1});
+  }, {signal, onError: ({code}) => (errors.push(code), stop())});
+  assert.deepEqual(of("batch")[0].body.expect, {a: {next: 3}, b: {next: 4, partition: 1}});
+  assert.deepEqual([errors, verbs()], [["expectation-failed"], "claim batch nack"]);
+});
+
 test("a worker that is stopping claims nothing with its commit", async () => {
   const {group, of, signal, stop} = startGroup({claim: () => claimed(1), batch: () => committed()});
   await group.run(null, stop, {signal});

@@ -80,6 +80,13 @@ class Version(unittest.TestCase):
         self.commit()
         self.assertIn(self.version(), generated.read_text())
 
+    def test_a_clone_keeps_the_bytes_although_git_converts_line_ends(self):
+        (self.source / "script").write_bytes(b"a\nb\n")
+        self.git("add", "script")
+        self.commit()
+        self.git("clone", "--config=core.autocrlf=true", self.source, self.folder / "windows")
+        self.assertEqual((self.folder / "windows/script").read_bytes(), b"a\nb\n")
+
     def test_sources_without_git_have_a_version_too(self):
         commit = self.commit()
         self.git("archive", "--prefix=archived/", "-o", self.folder / "source.tar", "HEAD")

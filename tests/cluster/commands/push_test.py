@@ -13,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from authority import Authority
-from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, wait_until
+from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, spawn, wait_until
 from forgetting import wait_until_forgotten
 from secrets_in_output import MARK, new_secret
 
@@ -313,6 +313,21 @@ class Faults(Pushing):
     @classmethod
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(Cluster(3))
+
+    def test_it_keeps_to_its_cluster_when_the_next_address_is_another_s(self) -> None:
+        (stranger,) = self.enterContext(Cluster(1))
+        first, endpoint = self.cluster.follower(), self.serve(lambda _: OK)
+        line = [binary(), "push", self.name, endpoint.url, "--group", self.name]
+        process = spawn([*line, "--server", f"{first.http_address},{stranger.http_address}"], self.log)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        self.publish([{"id": "a", "data": 1}])
+        self.wait(endpoint.accepted, "the first event")
+        first.kill()
+        self.addCleanup(first.start)
+        self.publish([{"id": "b", "data": 2}])
+        self.wait(lambda: {request.id for request in endpoint.accepted()} == {"a", "b"}, "both events arrive")
+        self.assertEqual(stranger.client.get("/v1/groups").json()["groups"], [])
 
     def faulty_endpoint(self) -> Endpoint:
         attempts: collections.Counter[str] = collections.Counter()
