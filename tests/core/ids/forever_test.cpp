@@ -203,7 +203,7 @@ class Saved {
   /// A part of the ids that outlive their events goes into the delta once more.
   void restate(std::size_t bytes) {
     if (!walk_) {
-      walk_.emplace();
+      walk_ = ForeverIds::Walk{};
       from_ = deltas_.empty() ? raft::Index{} : deltas_.back().up_to.next();
     }
     if (log_.state.restate_forever_ids(*walk_, bytes)) {
