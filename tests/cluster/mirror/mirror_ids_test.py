@@ -163,7 +163,7 @@ class KnownIds(TwoClusters):
         other = self.enterContext(Cluster(1))
         self.set_topic(other, "jobs", {"retention": {"count": 1}})
         self.fails(1, "in another cluster", "jobs", other, self.target, "--standby")
-        self.assertNotIn("count", client(self.target).get("/v1/topics/jobs").json()["settings"].get("retention", {}))
+        self.assertIsNone(client(self.target).get("/v1/topics/jobs").json()["settings"]["retention"]["count"])
 
 
 if __name__ == "__main__":
