@@ -19,9 +19,10 @@ from faulty_server import FaultyServer
 BOUND_S = 30 * TIME_FACTOR
 LEASE_S = 3600  # no lease expires during a test
 
-# Says that it is at work, and goes on when it gets a line.
+# Says that it is at work, and goes on when its input ends. It polls, as Python leaves a signal waiting that arrives
+# just before a system call blocks.
 PROGRAM = """
-import signal, sys, weir
+import select, signal, sys, weir
 server, name, how = sys.argv[1:]
 client = weir.Client(server)
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -31,7 +32,8 @@ if how == "subscribe":
         print(flush=True)
 for claim in client.group(name).claims(name, lease=3600):
     print(flush=True)
-    sys.stdin.readline()
+    while not select.select([sys.stdin], [], [], 0.05)[0]:
+        pass
     claim.commit()
 """
 
