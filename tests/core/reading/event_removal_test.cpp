@@ -326,6 +326,22 @@ TEST(RemovalCosts, RowsBelowAFloorGoInSteps) {
   EXPECT_EQ(table.rows().size(), 10U);
 }
 
+TEST(RemovalCosts, RowsOfDroppedAndOfMergedPacksGoInSteps) {
+  RemovedEvents table;
+  for (std::uint64_t n = 0; n < 200; ++n) { table.add(Position{n + 1}, {TopicId{n % 3}, Offset{n}}); }
+  table.drop_within(Position{10}, Position{100});
+  EXPECT_FALSE(table.resume_dropping(40));
+  EXPECT_EQ(table.rows().size(), 160U);
+  EXPECT_TRUE(table.resume_dropping(60));
+  EXPECT_EQ(table.within(Position{9}, Position{101}), wire::PositionSet({Position{10}, Position{101}}));
+
+  table.drop_among(wire::PositionSet({Position{1}, Position{50}, Position{127}, Position{191}}));
+  EXPECT_FALSE(table.resume_dropping(50)) << "a row that stays is charged too";
+  EXPECT_TRUE(table.resume_dropping(60));
+  EXPECT_EQ(table.rows().size(), 107U);
+  for (const std::uint64_t gone : {1U, 127U, 191U}) { EXPECT_FALSE(table.contains(Position{gone})) << gone; }
+}
+
 TEST(RemovalCosts, AFullTableHasRoomOnceATopicIsDeletedAndItsRowsGoInSteps) {
   constexpr std::size_t kRowsPerStep = 1'000;
   Applying log;

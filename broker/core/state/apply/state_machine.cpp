@@ -406,7 +406,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
       break;
     case wire::PackAction::drop:
       if (const auto dropped = tables_.packs.drop(entry.first, entry.last)) {
-        tables_.removed_events.erase_within(dropped->after, dropped->last_position);
+        tables_.removed_events.drop_within(dropped->after, dropped->last_position);
         built_->drop(entry.first, entry.last, tables_.packs);
       }
       break;
@@ -434,7 +434,7 @@ void StateMachine::pack(const wire::PackEntry& entry, raft::Term term) {
 /// Only notes what readers must know. Ids, floors and totals stay as they are, and a recount follows.
 void StateMachine::compact(const wire::Compaction& compaction) {
   if (!compaction.events.empty()) { tables_.packs.compact(compaction.cleaned_to); }
-  tables_.removed_events.erase(compaction.events);  // the merge hides them now
+  tables_.removed_events.drop_among(compaction.events);  // the merge hides them now
   for (const wire::LostTombstone& lost : compaction.tombstones) {
     const auto topic = tables_.topics.find(lost.topic);
     if (!topic || !tables_.topics[*topic].has_holes || lost.position > tables_.packs.last_position()) { continue; }

@@ -1,11 +1,13 @@
 #include "broker/core/state/tables/topics/removed_events.hpp"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/core/state/saving/schema_row.hpp"
+#include "raft/check.hpp"
 #include "values/checksum.hpp"
 #include "values/little_endian.hpp"
 #include "values/number.hpp"
@@ -56,7 +58,7 @@ void RemovedEvents::note_loss() {
 
 void RemovedEvents::erase(Position position) {
   const auto row = rows_.find(position);
-  if (row == rows_.end()) { return; }
+  WEIR_CHECK(row != rows_.end(), position);
   const auto own = by_topic_.find(row->second.topic);
   own->second.erase(position);
   if (deleted_.contains(own->first)) { --deleted_count_; }
@@ -66,21 +68,6 @@ void RemovedEvents::erase(Position position) {
   }
   toggle(position, row->second);
   rows_.erase(row);
-}
-
-/// A compaction names far more positions than there are rows, so this goes along the rows.
-void RemovedEvents::erase(const wire::PositionSet& positions) {
-  if (positions.empty()) { return; }
-  constexpr std::uint64_t kWordBits = 64;
-  const Position end{(positions.words().back().number + 1) * kWordBits};
-  auto row = rows_.lower_bound(Position{positions.words().front().number * kWordBits});
-  while (row != rows_.end() && row->first < end) {
-    if (const Position position = (row++)->first; positions.contains(position)) { erase(position); }
-  }
-}
-
-void RemovedEvents::erase_within(Position after, Position last) {
-  for (auto row = rows_.upper_bound(after); row != rows_.end() && row->first <= last;) { erase((row++)->first); }
 }
 
 void RemovedEvents::drop_before(TopicId topic, Offset floor) {
@@ -94,17 +81,44 @@ void RemovedEvents::drop_all(TopicId topic) {
   floors_.emplace_back(topic, Offset{kNumberLimit});
 }
 
+void RemovedEvents::drop_within(Position after, Position last) {
+  if (!rows_.empty()) { stretches_.push_back({.after = after, .last = last, .among = std::nullopt}); }
+}
+
+/// A compaction names far more positions than there are rows, so the steps go along the rows.
+void RemovedEvents::drop_among(const wire::PositionSet& positions) {
+  if (positions.empty() || rows_.empty()) { return; }
+  constexpr std::uint64_t kWordBits = 64;
+  const std::uint64_t first = std::max<std::uint64_t>(positions.words().front().number * kWordBits, 1);
+  const std::uint64_t end = (positions.words().back().number + 1) * kWordBits;
+  stretches_.push_back({.after = Position{first - 1}, .last = Position{end - 1}, .among = positions});
+}
+
 bool RemovedEvents::resume_dropping(std::size_t budget) {
-  for (; !floors_.empty() && budget > 0; --budget) {
-    const auto [topic, floor] = floors_.back();
-    const auto own = by_topic_.find(topic);
-    if (own != by_topic_.end() && rows_.at(*own->second.begin()).offset < floor) {
-      erase(*own->second.begin());
-    } else {
-      floors_.pop_back();
-    }
+  for (; !floors_.empty() && budget > 0; --budget) { step_below_floor(); }
+  for (; !stretches_.empty() && budget > 0; --budget) { step_in_stretch(); }
+  return floors_.empty() && stretches_.empty();
+}
+
+void RemovedEvents::step_below_floor() {
+  const auto [topic, floor] = floors_.back();
+  const auto own = by_topic_.find(topic);
+  if (own != by_topic_.end() && rows_.at(*own->second.begin()).offset < floor) {
+    erase(*own->second.begin());
+  } else {
+    floors_.pop_back();
   }
-  return floors_.empty();
+}
+
+void RemovedEvents::step_in_stretch() {
+  Stretch& stretch = stretches_.back();
+  const auto row = rows_.upper_bound(stretch.after);
+  if (row == rows_.end() || row->first > stretch.last) {
+    stretches_.pop_back();
+    return;
+  }
+  stretch.after = row->first;
+  if (!stretch.among || stretch.among->contains(stretch.after)) { erase(stretch.after); }
 }
 
 // --- checkpoints

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -51,14 +52,16 @@ class RemovedEvents {
   void note_entry(raft::Index index);
   /// Events may go without getting a row, or lose their rows.
   void note_loss();
-  // --- These pass over positions that it does not contain.
-  void erase(Position position);
-  void erase(const wire::PositionSet& positions);
-  void erase_within(Position after, Position last);
-  /// The floor of this partition has risen. resume_dropping() must finish before the entry is applied.
+
+  // --- These say which rows go. resume_dropping() takes them, and must finish before the entry is applied.
+  /// The floor of this partition has risen.
   void drop_before(TopicId topic, Offset floor);
-  /// Likewise for a partition that was deleted. It gets no row in the rest of the entry.
+  /// The partition was deleted. It gets no row in the rest of the entry.
   void drop_all(TopicId topic);
+  /// The packs with (after, last] were dropped.
+  void drop_within(Position after, Position last);
+  /// A merge leaves these events out.
+  void drop_among(const wire::PositionSet& positions);
   /// False: `budget` did not suffice.
   [[nodiscard]] bool resume_dropping(std::size_t budget);
 
@@ -71,6 +74,17 @@ class RemovedEvents {
   [[nodiscard]] bool restore(ImageReader& image);
 
  private:
+  /// The rows in (after, last] that are yet to be dropped.
+  struct Stretch {
+    Position after;
+    Position last;
+    std::optional<wire::PositionSet> among;  ///< without it, all of them
+  };
+
+  /// Requires a position that it contains.
+  void erase(Position position);
+  void step_below_floor();
+  void step_in_stretch();
   /// Adds the row to the digest, or takes it out.
   void toggle(Position position, Row row);
 
@@ -80,8 +94,9 @@ class RemovedEvents {
   raft::Index last_entry_;
   raft::Index last_before_loss_;                    ///< last_entry_ at the last note_loss()
   std::vector<std::pair<TopicId, Offset>> floors_;  ///< below which rows are yet to be dropped
-  std::set<TopicId> deleted_;                       ///< given to drop_all(), and not yet without rows
-  std::size_t deleted_count_ = 0;                   ///< their rows
+  std::vector<Stretch> stretches_;
+  std::set<TopicId> deleted_;      ///< given to drop_all(), and not yet without rows
+  std::size_t deleted_count_ = 0;  ///< their rows
   std::uint64_t digest_ = 0;
   std::string saved_;  ///< what save() wrote at the last begin_saving()
   bool is_saved_ = false;
