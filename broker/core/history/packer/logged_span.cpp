@@ -9,7 +9,7 @@
 namespace weir::broker {
 namespace {
 
-constexpr std::size_t kSpanLinesMax = 4;
+constexpr std::size_t kSpanLinesMax = 6;
 
 [[nodiscard]] storage::packs::Texts texts_in(const wire::BlobColumn& column, const LoggedSpan& span) {
   if (!column.present()) { return {}; }
@@ -100,10 +100,18 @@ storage::packs::EventSpan SpanColumns::of(std::string_view topic, const LoggedSp
           .request_number = span.request_number};
 }
 
+void prefetch_bounds(const LoggedSpan& span) {
+  const wire::PublishColumns& columns = span.entry->events.columns();
+  for (const auto ends : {columns.body.ends, columns.id.ends, columns.key.ends}) {
+    if (!ends.empty()) { storage::prefetch_line(&ends[span.first]); }
+  }
+}
+
 void prefetch_span(const LoggedSpan& span) {
   const std::string_view start = span.is_framed ? span.frame : bodies_in(span).bytes;
-  storage::prefetch_start(start.data(), start.size(), kSpanLinesMax);
-  storage::prefetch_line(span.entry->events.columns().id.at(span.first).data());
+  storage::prefetch_start(start.data(), start.size() + storage::kCacheLineBytes - 1, kSpanLinesMax);
+  const std::string_view id = span.entry->events.columns().id.at(span.first);
+  storage::prefetch_start(id.data(), id.size() + storage::kCacheLineBytes - 1, kSpanLinesMax);
 }
 
 }  // namespace weir::broker

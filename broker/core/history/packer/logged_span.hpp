@@ -72,6 +72,8 @@ class SpanColumns {
   std::string digests_;
 };
 
+/// Has the memory fetched that says where the span's texts are, for which prefetch_span() would wait.
+void prefetch_bounds(const LoggedSpan& span);
 /// Has the memory fetched with which the span's bodies and ids begin.
 void prefetch_span(const LoggedSpan& span);
 

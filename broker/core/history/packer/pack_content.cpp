@@ -92,7 +92,10 @@ Offset PackContent::first_retained(std::string_view topic, Position position) {
 }
 
 void PackContent::add_kept(std::string_view topic, const LoggedSpan& span, std::span<const storage::IdKey> keys) {
-  topic_named(topic).spans.push_back(span);
+  std::vector<LoggedSpan>& spans = topic_named(topic).spans;
+  spans.push_back(span);
+  // The processor does not foresee where each of a hundred topics grows.
+  if (spans.size() < spans.capacity()) { storage::prefetch_start(&spans.back() + 1, 2 * sizeof span, kLinesMax); }
   facts_.events += span.count;
   facts_.ids += keys.size();
   const storage::IdPlace place = place_in_pack({.topic = topic, .log_index = span.entry->index});
@@ -232,6 +235,7 @@ PackContent::Written PackContent::write_spans(storage::packs::PackWriter& writer
     if (auto added = writer.add(span_of(*topic.events[i], topic.event_ids[i])); !added) { return added; }
   }
   for (std::size_t i = 0; i < topic.spans.size(); ++i) {
+    if (i + (2 * kRowsAhead) < topic.spans.size()) { prefetch_bounds(topic.spans[i + (2 * kRowsAhead)]); }
     if (i + kRowsAhead < topic.spans.size()) { prefetch_span(topic.spans[i + kRowsAhead]); }
     const storage::packs::EventSpan span = span_columns_.of(topic.name, topic.spans[i]);
     facts_.weight += (span.count * kRowWeight) + text_bytes(span);
