@@ -170,7 +170,7 @@ TEST(Membership, AMessageWithAnUndecodedOrImpossibleConfigurationIsRefused) {
 TEST(Learner, CountsForNothing) {
   Solo node;
   node.lead_and_commit();
-  change(node, members({1, 2, 3}, {4}));
+  ASSERT_TRUE(change(node, members({1, 2, 3}, {4})));
   node.receive(4, 1, matched_reply(2));
   EXPECT_EQ(node.raft.commit_index(), Index{1});
   node.raft.read_index(read(1));
@@ -264,7 +264,7 @@ TEST(Learner, DoesNotCampaignWhileThereIsALeader) {
 TEST(Learner, IsNoSuccessor) {
   Solo node;
   node.lead_and_commit();
-  change(node, members({1, 2, 3}, {4}));
+  ASSERT_TRUE(change(node, members({1, 2, 3}, {4})));
   node.matched(2, 2);
   node.receive(4, 1, matched_reply(2));
   node.raft.transfer_leadership(NodeId{4});
@@ -277,7 +277,7 @@ TEST(Learner, IsNoSuccessor) {
 TEST(Learner, IsPromotedOnlyWhenItIsCaughtUp) {
   Solo node;
   node.lead_and_commit();
-  change(node, members({1, 2, 3}, {4}));
+  ASSERT_TRUE(change(node, members({1, 2, 3}, {4})));
   node.matched(2, 2);
   EXPECT_EQ(change(node, members({1, 2, 3, 4})), std::unexpected(ChangeError::not_caught_up)) << "never heard";
   for (std::uint32_t i = 0; i < Config{}.election_ticks_min; ++i) {
@@ -298,7 +298,7 @@ TEST(Learner, CannotBeSkipped) {
 TEST(Learner, ThatFellSilentIsNotPromoted) {
   Solo node;
   node.lead_and_commit();
-  change(node, members({1, 2, 3}, {4}));
+  ASSERT_TRUE(change(node, members({1, 2, 3}, {4})));
   node.matched(2, 2);
   node.receive(4, 1, matched_reply(2));
   for (std::uint32_t i = 0; i < Config{}.election_ticks_min; ++i) {
@@ -315,7 +315,7 @@ TEST(Majority, IsOneOfTheLatestConfiguration) {
   start.size = 5;
   Solo node(start);
   node.lead_and_commit();
-  change(node, members({1, 2, 3, 4}));
+  ASSERT_TRUE(change(node, members({1, 2, 3, 4})));
   node.matched(2, 2);
   EXPECT_EQ(node.raft.commit_index(), Index{1}) << "two of four";
   node.matched(5, 2);
@@ -448,7 +448,7 @@ TEST(RemovedMember, ThatNeverHeardOfItRaisesNoTerm) {
 TEST(RemovedMember, AnswersCountForNothing) {
   Solo node;
   node.lead_and_commit();
-  change(node, members({1, 2}));
+  ASSERT_TRUE(change(node, members({1, 2})));
   node.receive(3, 1, matched_reply(2));
   EXPECT_EQ(node.raft.commit_index(), Index{1});
   EXPECT_THAT(node.raft.progress(), SizeIs(1));
