@@ -1,10 +1,16 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(weir VERSION 0.5.0 LANGUAGES CXX)
 include(GNUInstallDirs)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "weir needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Name a newer one in CXX or run `make toolchain`, and remove ${PROJECT_BINARY_DIR}.")
+endif()
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 # Another project that takes weir in gets the target weir::client and nothing else (packaging/README.md).
@@ -15,7 +21,7 @@ option(WEIR_FUZZ "Build the libFuzzer binary; needs clang" OFF)
 set(WEIR_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 # Only CI's compilers stop at a warning by default: another one may know warnings that nobody here has seen.
 set(is_compiler_of_ci OFF)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 19)\\.")
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
   set(is_compiler_of_ci ON)
 endif()
 option(WEIR_WERROR "Treat warnings as errors" ${is_compiler_of_ci})
@@ -28,10 +34,6 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 # What is installed names no folder of the machine that built it.
 target_compile_options(weir_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # libstdc++ 12 calls what it deprecates itself; clang tells of it.
-  target_compile_options(weir_options INTERFACE -Wno-deprecated-declarations)
-endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ copies small structs in one load right after it has written them field by field. The processor stalls on that.
   target_compile_options(weir_options INTERFACE -fno-tree-slp-vectorize)
@@ -151,8 +153,12 @@ function(weir_add_group target folder level)
   if(level AND WEIR_SANITIZE)
     set(level -O0)
   endif()
+  # -O2 implies these flags there, and g++ refuses headers that were precompiled with other values of them.
+  if(level AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    list(APPEND level -munroll-only-small-loops -mvzeroupper)
+  endif()
   if(level)
-    set_source_files_properties(${group} PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:${level}>)
+    set_source_files_properties(${group} PROPERTIES COMPILE_OPTIONS "$<$<CONFIG:RelWithDebInfo>:${level}>")
   endif()
 endfunction()
 

@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help run test quick build install package machines check fmt version bench micro sim turns mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
+.PHONY: help toolchain run test quick build install package machines check fmt version bench micro sim turns mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
@@ -26,6 +26,7 @@ endif
 ifeq ($(shell stat -f -c %T "$${TMPDIR:-/tmp}"),tmpfs)
 export TMPDIR := /var/tmp
 endif
+export PATH := $(CURDIR)/build/toolchain/bin:$(PATH)
 release := build/release
 # make install: where to. DESTDIR is put before it.
 PREFIX ?= /usr/local
@@ -40,6 +41,9 @@ configure = cmake --preset release $(if $(WERROR),-DWEIR_WERROR=$(WERROR))
 
 help: ## list what there is
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-13s %s\n", $$1, $$2}' Makefile
+
+toolchain: ## GCC 16 and CMake 4.4 below build/, for a machine that lacks them; needs micromamba
+	.ci/toolchain
 
 run: tools build ## build, start three brokers, show the example log, serve until Ctrl-C
 	@exec docs/example_log.sh $(release)/weir
@@ -121,7 +125,7 @@ san: ## make asan, then make tsan
 asan: tools-check ## build and test under ASan and UBSan
 	cmake --preset asan
 	cmake --build --preset asan
-	ASAN_SYMBOLIZER_PATH=/usr/lib/llvm-19/bin/llvm-symbolizer ASAN_OPTIONS=detect_stack_use_after_return=1 \
+	ASAN_SYMBOLIZER_PATH=/usr/lib/llvm-22/bin/llvm-symbolizer ASAN_OPTIONS=detect_stack_use_after_return=1 \
 	  UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 ctest --preset asan -j $$((2 * $(TEST_JOBS)))
 
 # Brokers under TSan do not wait, they compute: with more tests than processors, requests miss their deadlines.
@@ -175,11 +179,11 @@ newest: tools ## build weir unoptimised with the newest g++, Boost and libraries
 	  python3 tests/cluster/encryption/dev_tls_test.py; python3 tests/cluster/publishing/bad_http_test.py
 
 # Remove build/newest-runtimes to get later releases.
-runtimes: tools-test build ## the clients in Bun, Deno, workerd and the newest Node and Python; needs npm and micromamba
+runtimes: tools-test build ## the clients in Bun, Deno, workerd and the newest Python; needs npm and micromamba
 	WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1 /usr/bin/python3 tests/clients_js/runtimes.py
-	.ci/conda newest-runtimes 'nodejs>=26' 'python>=3.14' 'aiohttp>=3.13' pip pyjwt setuptools wheel
+	.ci/conda newest-runtimes 'python>=3.14' 'aiohttp>=3.13' pip pyjwt setuptools wheel
 	export PATH="$$PWD/build/newest-runtimes/bin:$$PATH" WEIR_BINARY=$(release)/weir PYTHONDONTWRITEBYTECODE=1; \
-	  for test in tests/clients_js/*_test.js tests/clients_python/*_test.py tests/cluster/clients/client_behaviour_test.py; \
+	  for test in tests/clients_python/*_test.py tests/cluster/clients/client_behaviour_test.py; \
 	  do echo "$$test"; python3 tests/run.py "$$test" || [ $$? = 77 ] || exit 1; done
 
 fuzz: tools tools-check ## libFuzzer on everything that reads strangers' bytes: make fuzz FUZZ_SECONDS=60

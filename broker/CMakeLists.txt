@@ -68,6 +68,10 @@ list(TRANSFORM optimised REPLACE "(.+)" "$<FILTER:$<TARGET_OBJECTS:\\1>,EXCLUDE,
 add_executable(weir ${optimised})
 set_target_properties(weir PROPERTIES LINKER_LANGUAGE CXX)
 target_link_libraries(weir PRIVATE weir_commands)
+# The C++ runtime of GCC 16 is newer than Debian's.
+if(NOT WEIR_SANITIZE)
+  target_link_options(weir PRIVATE -static-libstdc++ -static-libgcc)
+endif()
 # Memory is often freed by another thread (docs/design/limits.md#allocator). Sanitizers have their own allocator.
 if(NOT WEIR_SANITIZE)
   find_library(WEIR_JEMALLOC jemalloc REQUIRED)

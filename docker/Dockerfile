@@ -6,7 +6,8 @@
 FROM debian:12 AS build
 WORKDIR /src
 COPY .ci .ci
-RUN .ci/install build
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+RUN .ci/install build && .ci/toolchain
 COPY CMakeLists.txt CMakePresets.json ./
 COPY values values
 COPY tls tls
@@ -18,7 +19,8 @@ COPY clients clients
 COPY bench bench
 # For `weir version`, as .git is not copied: --build-arg WEIR_COMMIT="$(git log -1 --format='%ct %H')"
 ARG WEIR_COMMIT
-RUN cmake --preset release -DWEIR_BUILD_TESTS=OFF -DWEIR_WERROR=OFF \
+RUN PATH=/src/build/toolchain/bin:$PATH \
+ && cmake --preset release -DWEIR_BUILD_TESTS=OFF -DWEIR_WERROR=OFF \
  && cmake --build --preset release --target weir \
  && strip build/release/weir
 

@@ -1,4 +1,4 @@
-# Builds for arm64 on a machine of another kind, with Debian's compiler and libraries for it. arm64.sh installs them.
+# Builds for arm64 on a machine of another kind, with a compiler and Debian's libraries for it. arm64.sh installs them.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)

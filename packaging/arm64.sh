@@ -39,7 +39,7 @@ run() {
   # shellcheck disable=SC2016  # the inner shell replaces them
   QEMU=$root packaging/emulated.sh sh -euc '
     for folder in /dev /proc "$PWD"; do mount --rbind "$folder" "$QEMU$folder"; done
-    exec chroot "$QEMU" env --chdir="$PWD" sh -euc "$0"' "$1"
+    exec chroot "$QEMU" env --chdir="$PWD" PATH="$PWD/build/toolchain/bin:$PATH" sh -euc "$0"' "$1"
 }
 
 case ${1:-} in
@@ -47,6 +47,7 @@ case ${1:-} in
   --root) make_root; exit ;;
 esac
 make_root
+.ci/toolchain aarch64
 run 'cmake --preset arm64 >/dev/null'
 if [ $# -eq 0 ]; then
   run "cmake --build $build --target weir weir_texts weir_client_archive weir_standalone

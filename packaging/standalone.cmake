@@ -8,7 +8,7 @@ set(static_archives libjemalloc_pic.a liblmdb.a liblz4.a libpugixml.a libssl.a l
                     libzstd.a libz.a)
 # What every binary of weir contains.
 set(compiled_in_packages libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libcli11-dev libflatbuffers-dev
-                         libfmt-dev libspdlog-dev libtomlplusplus-dev libxxhash-dev)
+                         libfmt-dev libspdlog-dev libstdc++6 libtomlplusplus-dev libxxhash-dev)
 
 # Adds weir's own libraries that `target` links, directly or not, to the list `own_libraries`.
 function(find_own_libraries target)
@@ -60,6 +60,6 @@ install(PROGRAMS $<TARGET_FILE:weir_standalone> DESTINATION ${CMAKE_INSTALL_BIND
         EXCLUDE_FROM_ALL)
 install(CODE "execute_process(COMMAND ${CMAKE_STRIP} \"${installed_binary}\" COMMAND_ERROR_IS_FATAL ANY)"
         COMPONENT standalone EXCLUDE_FROM_ALL)
-install_licences("${static_packages};libstdc++6" COMPONENT standalone EXCLUDE_FROM_ALL)
+install_licences("${static_packages}" COMPONENT standalone EXCLUDE_FROM_ALL)
 # Debian's files refer to these texts.
 install(DIRECTORY /usr/share/common-licenses DESTINATION share/doc/weir/licences COMPONENT standalone EXCLUDE_FROM_ALL)

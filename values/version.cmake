@@ -6,7 +6,7 @@
 # rises in shallow clones and archives. COUNT, that of its ancestors, orders the commits that a rebase makes in one second.
 # Sources that come neither from git nor from `git archive` have the version RELEASE, unless the environment
 # variable WEIR_COMMIT holds what `git log -1 --format="%ct %H"` prints.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(count 0)
 file(STRINGS ${SOURCE}/values/archived_commit.txt commit LIMIT_COUNT 1)

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 import tempfile
 import unittest
 from functools import partial
@@ -48,8 +49,11 @@ def weir(*words, variables):
 
 
 def packages_of_libraries():
-    """The Debian packages that own what ldd names."""
-    lines = subprocess.run(["ldd", BINARY], capture_output=True, text=True, timeout=20, check=True).stdout
+    """The Debian packages that own what ldd names. As in the image, Debian's libraries come before a compiler's."""
+    debian = {**os.environ, "LD_LIBRARY_PATH": f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}"}
+    listed = subprocess.run(["ldd", BINARY], env=debian, capture_output=True, text=True, timeout=20, check=True)
+    lines = listed.stdout
+    assert "not found" not in lines + listed.stderr, listed
     packages = set()
     for path in re.findall(r"=> (/\S+)|^\s+(/\S+) \(", lines, re.M):
         path = next(filter(None, path))
@@ -69,6 +73,8 @@ class Docker(unittest.TestCase):
 
     def test_every_copied_source_exists(self):
         for arguments in of_kind("COPY", 0):
+            if arguments.startswith("--from="):
+                continue
             *sources, _ = arguments.split()
             for source in sources:
                 self.assertTrue((ROOT / source).exists(), f"COPY {source}: not in the repository")

@@ -19,7 +19,7 @@ SCRIPT = ROOT / "packaging/arm64.sh"
 PACKAGES = ROOT / "build/arm64/packages"
 COMPILER = "aarch64-linux-gnu-g++"
 PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sample VERSION 1.0 LANGUAGES CXX)
 file(WRITE ${PROJECT_BINARY_DIR}/facts "${CMAKE_CROSSCOMPILING} ${CMAKE_SYSTEM_PROCESSOR}")
 set(CPACK_GENERATOR DEB)

@@ -83,6 +83,8 @@ def build(stages, binary):
             if sources[0] == "--from=build":
                 made = binary or stages[0].place(sources[1])
                 stage.copy([made], target)
+            elif sources[0].startswith("--from="):  # a program of another image: this machine's takes its place
+                stage.copy([Path(skips.program(Path(sources[1]).name))], target)
             else:
                 stage.copy([ROOT / source for source in sources], target)
 

@@ -1,5 +1,5 @@
 # A project of somebody who uses weir's C++ library, outside of weir's folders.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(program LANGUAGES CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
