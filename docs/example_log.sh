@@ -115,7 +115,7 @@ server=$(http_of_leader)
 cat <<END
   Publish:      curl 'http://$server/v1/events/demo/hello?id=first' -d hi
   Subscribe:    new WebSocket('ws://$server/v1/events/demo/hello?from=earliest').onmessage = (m) => console.log(m.data)
-                in Node 22 or a browser's developer tools at the console; or: $weir sub '**' --from earliest${elsewhere:+ --server $server}
+                in Node or a browser's developer tools at the console; or: $weir sub '**' --from earliest${elsewhere:+ --server $server}
   Deduplicate:  publish again with the same id, and get "duplicate":true
   Benchmark:    $weir bench pub --seconds 2${elsewhere:+ --server $server}
 

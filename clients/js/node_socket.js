@@ -1,5 +1,5 @@
-// A WebSocket client (RFC 6455) for text messages, on node:http and node:https. Node 20 has none, and that of later
-// versions keeps the process alive and needs a system call for each message.
+// A WebSocket client (RFC 6455) for text messages, on node:http and node:https. Node's own keeps the process alive,
+// and needs a system call for each message.
 
 import {random} from "./encoding.js";
 

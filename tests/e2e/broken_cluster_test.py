@@ -17,7 +17,7 @@ import npm  # noqa: E402  (the path comes first)
 import skips  # noqa: E402
 from dev_cluster import Dev  # noqa: E402  (the path comes first)
 
-PACKAGES = ["playwright-core@1.64.1", "axe-core@4"]
+PACKAGES = ["playwright-core@1.66.1", "axe-core@4"]
 PASSED_ON = ("WEIR_PICTURES", "WEIR_CONSOLE")
 
 

@@ -298,12 +298,11 @@ class Chat(Guide):
 
 
 class PlainWebSocket(Guide):
-    @skips.unless(skips.node_version() >= skips.NODE_MIN, "it needs a Node with WebSocket")
+    @skips.needs_node
     def test_each_event_is_printed_once_through_a_kill_and_a_shutdown(self):
         cluster = self.enterContext(Cluster(3))
         (command,) = manual.blocks(PAGE, "A plain WebSocket that resumes")
-        command = command.strip().replace("node ", "node --no-warnings --experimental-websocket ")
-        self.start(f"{command} {','.join(broker.http_address for broker in cluster)}", "events.log")
+        self.start(f"{command.strip()} {','.join(broker.http_address for broker in cluster)}", "events.log")
         said, expected = (self.folder / "events.log").read_text, []
 
         def publish_and_see():

@@ -67,7 +67,7 @@ class Try(unittest.TestCase):
             skips.note("README's subscriber needs a Node with WebSocket")
         else:
             (code,) = re.findall(r"```js\n(.*?)```", USES, re.S)
-            said = self.start(["node", "--experimental-websocket", "-e", code], "subscriber.log")
+            said = self.start(["node", "-e", code], "subscriber.log")
             wait_until(lambda: "0 hello" in said(), 60, said, every_s=0.05)
 
         bench = re.search(r" exec try (weir bench .*)", COMPOSE.read_text())[1]

@@ -16,10 +16,10 @@ from cluster import Cluster  # noqa: E402  (the path comes first)
 
 PACKAGES = {
     "@asyncapi/specs": "6.11.1",
-    "@seriousme/openapi-schema-validator": "2.11.0",
-    "ajv": "8.20.0",
+    "@seriousme/openapi-schema-validator": "2.12.0",
+    "ajv": "8.21.0",
     "ajv-formats": "3.0.1",
-    "axios": "1.22.0",
+    "axios": "1.23.0",
     "openapi-client-axios": "7.9.1",
     "ws": "8.23.4",
 }

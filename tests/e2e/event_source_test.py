@@ -13,8 +13,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import npm  # noqa: E402  (the path comes first)
 from cluster import Cluster, wait_until  # noqa: E402  (the path comes first)
 
-READERS = {"eventsource": "4.0.0", "event-source-polyfill": "1.0.31"}
-PROXY_PARTS = {"compression": "1.8.1", "http-proxy": "1.18.1"}
+READERS = {"eventsource": "5.1.9", "event-source-polyfill": "1.0.31"}
+PROXY_PARTS = {"compression": "1.8.2", "http-proxy": "1.18.1"}
 # Express's compression in front of a broker, as front-end servers have it. Prints its address.
 PROXY = """
 const compress = require("compression")({ threshold: 0 });

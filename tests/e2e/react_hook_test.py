@@ -51,7 +51,7 @@ class ReactHooks(unittest.TestCase):
         node = skips.node()
         with Cluster(1) as cluster:
             (cluster.folder / "package.json").write_text("{}")
-            npm.install(cluster.folder, "react@18", "react-test-renderer@18")
+            npm.install(cluster.folder, "react@19", "react-test-renderer@19")
             (hooks,) = re.findall(r"```jsx\n(.*?)```", (CLIENT / "README.md").read_text(), re.S)
             (cluster.folder / "hooks.mjs").write_text(hooks)
             (cluster.folder / "program.mjs").write_text(PROGRAM)

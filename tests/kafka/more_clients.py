@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """aiokafka and @platformatic/kafka do what the others do in clients_test.py. `make kafka` runs this:
-$WEIR_AIOKAFKA_PYTHON names a Python that has aiokafka, and $WEIR_NEW_NODE a Node that @platformatic/kafka supports."""
+$WEIR_AIOKAFKA_PYTHON names a Python that has aiokafka."""
 
 import json
 import os
@@ -45,13 +45,13 @@ class AioKafka(Scripted):
 def platformatic_script() -> str:
     directory = tempfile.mkdtemp(prefix="weir-test-")
     unittest.addModuleCleanup(shutil.rmtree, directory)
-    npm.install(directory, "--prefix", directory, "@platformatic/kafka@2.15.0")
+    npm.install(directory, "--prefix", directory, "@platformatic/kafka@2.20.0")
     return shutil.copy(HERE / "platformatic_client.mjs", directory)
 
 
 class Platformatic(Scripted):
     def command(self) -> list:
-        return [os.environ["WEIR_NEW_NODE"], platformatic_script()]
+        return ["node", platformatic_script()]
 
     def read(self, topic: str, group: str, count: int) -> Pairs:
         return [(key, value) for _, key, value in self.call("consume", [topic], group, count)]

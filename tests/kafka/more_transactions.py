@@ -39,7 +39,7 @@ class AioKafka(Scenarios, unittest.TestCase):
 class Platformatic(Scenarios, unittest.TestCase):
     def command(self, kind="platformatic"):
         script = shutil.copy(HERE / "transactor.mjs", Path(platformatic_script()).parent)
-        return [os.environ["WEIR_NEW_NODE"], script, kind]
+        return ["node", script, kind]
 
     def successor(self):
         return self.command("platformatic-successor")

@@ -17,7 +17,7 @@ from cluster import wait_until
 
 HERE = Path(__file__).resolve().parent
 BINARY = Path(os.environ.get("WEIR_BINARY", HERE.parents[1] / "build/release/weir")).resolve()
-PACKAGES = ["kubernetes-models@4", "yaml@2"]
+PACKAGES = ["kubernetes-models@5", "yaml@2"]
 BOUND_S = 60
 
 

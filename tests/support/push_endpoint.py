@@ -146,7 +146,7 @@ class Pushing(unittest.TestCase):
 
     def check_signatures(self, requests: list[Request]) -> None:
         node = skips.node()
-        npm.install(self.cluster.folder, "standardwebhooks@1.0.0")
+        npm.install(self.cluster.folder, "standardwebhooks@1.4.2")
         sent = [{"body": request.body.decode(), "headers": request.headers} for request in requests]
         given = json.dumps({"secrets": SECRETS, "requests": sent})
         counts = subprocess.check_output([node, "-e", VERIFY], cwd=self.cluster.folder, input=given, text=True)

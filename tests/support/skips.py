@@ -10,8 +10,7 @@ import unittest
 
 # Names the file in which tests/run.py collects the reasons.
 NOTES = "WEIR_SKIPS"
-# Debian 12 has Node 18, so no package can be required to bring this.
-NODE_MIN = 20
+NODE_MIN = 26
 
 
 def is_ci():
@@ -95,7 +94,7 @@ def node(name=None):
     """Returns the path of a Node that the JavaScript client supports."""
     path = program("node", name)
     if node_version() < NODE_MIN:
-        skip(f"Node {node_version()} is older than {NODE_MIN}", name)
+        missing(f"Node {node_version()} is older than {NODE_MIN}", name)
     return path
 
 

@@ -1,5 +1,5 @@
 // Prints each event of a topic once and in order, through lost connections and brokers, with a plain WebSocket.
-// Usage, in Node 22: node docs/examples/websocket/resume.mjs [TOPIC [SERVERS]]
+// Usage: node docs/examples/websocket/resume.mjs [TOPIC [SERVERS]]
 const [topic = "greetings", addresses = "localhost:7400,localhost:7402,localhost:7404"] = process.argv.slice(2);
 const servers = addresses.split(",");
 const kPingMs = 5000;

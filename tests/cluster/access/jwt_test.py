@@ -189,7 +189,7 @@ class Keys(unittest.TestCase):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def test_tokens_and_a_key_set_of_jose_work(self):
-        npm.install(self.folder, "jose@5")
+        npm.install(self.folder, "jose@6")
         line = ["node", "--input-type=module", "-e", WITH_JOSE, "--", SECRET, json.dumps(claims())]
         made = json.loads(subprocess.run(line, cwd=self.folder, capture_output=True, check=True).stdout)
         with serving(json.dumps({"keys": made["keys"]}).encode()) as broker:
