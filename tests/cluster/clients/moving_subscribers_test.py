@@ -22,10 +22,11 @@ from commands import weir
 from haproxy import haproxy
 from limping import WiredCluster, is_ready
 from programs import FOLDER, ROOT, start
+from releases import released
 
 IS_THOROUGH = os.environ.get("WEIR_LIMPING") == "all"
 FLOWS_WITHIN_S, NO_QUORUM_S = (15, 60) if IS_THOROUGH else (60, 15)
-RELEASE = "afda9e1"
+RELEASE = "a34a051"
 PAGE = """<script>
   const heard = [], source = new EventSource(`http://${location.hash.slice(1)}/v1/events/t?from=earliest`);
   source.onmessage = ({data}) => heard.push(JSON.parse(data).id);
@@ -35,12 +36,12 @@ PAGE = """<script>
 def commands(server, folder):
     """Returns {client: command} of programs that print TOPIC OFFSET ID DATA. `weir sub` is the C++ client's."""
     trees = {"": (binary(), FOLDER)}
-    if released := os.environ.get("WEIR_RELEASED_BINARY"):
+    if os.environ.get("WEIR_RELEASED_BINARY"):
         paths = ["clients/js", "clients/python", "tests/support/program_in_*"]
         archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, *paths], capture_output=True, check=True)
         with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
             files.extractall(folder / RELEASE)
-        trees["released "] = (released, folder / RELEASE / "tests/support")
+        trees["released "] = (released(), folder / RELEASE / "tests/support")
     found = {}
     for age, (program, programs) in trees.items():
         found[f"{age}cpp"] = (program, "sub", "t", "--from", "earliest", "--server", server)
