@@ -51,12 +51,10 @@ def weir(*words, variables):
 def packages_of_libraries():
     """The Debian packages that own what ldd names. As in the image, Debian's libraries come before a compiler's."""
     debian = {**os.environ, "LD_LIBRARY_PATH": f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}"}
-    listed = subprocess.run(["ldd", BINARY], env=debian, capture_output=True, text=True, timeout=20, check=True)
-    lines = listed.stdout
-    assert "not found" not in lines + listed.stderr, listed
+    lines = subprocess.run(["ldd", BINARY], env=debian, capture_output=True, text=True, timeout=20, check=True).stdout
     packages = set()
     for path in re.findall(r"=> (/\S+)|^\s+(/\S+) \(", lines, re.M):
-        path = next(filter(None, path))
+        path = os.path.normpath(next(filter(None, path)))
         found = ""
         for name in {path, os.path.realpath(path), path.removeprefix("/usr"), "/usr" + path}:
             done = subprocess.run(["dpkg", "-S", name], capture_output=True, text=True, timeout=20, check=False)

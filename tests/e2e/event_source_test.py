@@ -29,6 +29,7 @@ server.listen(0, "127.0.0.1", () => console.log(`127.0.0.1:${server.address().po
 # Prints a line of JSON for each event, and one when the source has given up for good.
 READER = """
 const [name, url] = process.argv.slice(2);
+setInterval(() => {}, 60_000);  // eventsource lets Node end while it waits to reconnect
 import(name).then((module) => {
   const Source = module.EventSource ?? module.default.EventSourcePolyfill;
   const source = new Source(url);

@@ -82,6 +82,7 @@ class Package(unittest.TestCase):
         self.assertIn("ca-certificates", depends)
         self.assertNotIn("-dev", depends)
         self.assertNotRegex(depends, "boost|fmt|spdlog|simdjson", "their names differ in each release of Debian")
+        self.assertNotRegex(depends, "libstdc|libgcc", "Debian's are older than the compiler")
 
     def test_the_binary_is_hardened(self):
         run("dpkg-deb", "--extract", self.broker, self.folder / "hardened")

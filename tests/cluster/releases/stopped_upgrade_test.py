@@ -11,7 +11,6 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import skips
-from any_broker import AnyBroker
 from cluster import Cluster, binary, wait_until
 from releases import all_released, highest_level, released
 from upgrading import level_of
@@ -50,11 +49,11 @@ class StoppedUpgrade(unittest.TestCase):
         self.wait_for_acks(publisher)
         publisher.stop()
         check_stored_once(self, cluster, TOPIC, publisher)
-        brokers = AnyBroker(broker.http_port for broker in cluster)
-        self.addCleanup(brokers.close)
 
         def agree():
-            verified = brokers.ask("/v1/cluster/verify?timeout=5s", method="POST").json()
+            # A follower of the first release redirects.
+            response = cluster.wait_for_leader().client.request("POST", "/v1/cluster/verify?timeout=5s")
+            verified = response.json() if response.status != 307 else {}
             self.assertEqual(verified.get("differ", []), [])
             return len(verified.get("agree", [])) == 3
 
