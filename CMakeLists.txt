@@ -34,6 +34,10 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 # What is installed names no folder of the machine that built it.
 target_compile_options(weir_options INTERFACE -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # Google Benchmark's macros use __COUNTER__, and Beast 1.81 uses std::aligned_storage.
+  target_compile_options(weir_options INTERFACE -Wno-c2y-extensions -Wno-deprecated-declarations)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ copies small structs in one load right after it has written them field by field. The processor stalls on that.
   target_compile_options(weir_options INTERFACE -fno-tree-slp-vectorize)

@@ -37,7 +37,7 @@ constexpr std::size_t kRedirectionsMax = 16;
 /// Whether a broker holds this request while there is no leader, for `timeout=`.
 bool waits_for_leader(const HttpRequest& request) {
   const auto is_below = [&request](std::string_view route) { return request.target.starts_with(route); };
-  return request.method != "GET" && request.target.find("timeout=") == std::string::npos &&
+  return request.method != "GET" && !request.target.contains("timeout=") &&
          (is_below("/v1/events/") || is_below("/v1/topics/") || is_below("/v1/groups/") || is_below("/v1/ids/") ||
           is_below("/v1/keys/") || is_below("/v1/batch"));
 }
