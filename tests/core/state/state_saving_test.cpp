@@ -110,12 +110,12 @@ class ChangingState {
   std::uint64_t now_ms_ = 1'000;
 };
 
-TEST(StateSaving, WritesARowPerLookAndAllAsOfTheBeginning) {
-  const std::uint64_t seed = seed_or(28);
+/// No leader trims this state, and each look changes it. So it grows by a factor in each round, and they must be few.
+void check_saving_in_steps(std::uint64_t seed) {
   SCOPED_TRACE("WEIR_SEED=" + std::to_string(seed));
   ChangingState changing(seed);
   LocalState& state = changing.log.state;
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < 50; ++round) {
     for (int i = 0; i < 20; ++i) { changing.change(); }
     const std::string whole = state.save();
     const std::size_t row_count = changing.row_count();
@@ -131,6 +131,11 @@ TEST(StateSaving, WritesARowPerLookAndAllAsOfTheBeginning) {
   }
   LocalState restored;
   EXPECT_TRUE(restored.restore(state.save())) << "the state is one that can be read";
+}
+
+TEST(StateSaving, WritesARowPerLookAndAllAsOfTheBeginning) {
+  const std::uint64_t first = seed_or(28);
+  for (std::uint64_t seed = first; seed < first + 8; ++seed) { check_saving_in_steps(seed); }
 }
 
 /// A group may have a thousand ranges, so it counts for more than one row.
