@@ -117,7 +117,7 @@ class Console(CommandCase):
     def test_a_button_is_disabled_until_its_response_and_keeps_the_focus_when_it_is_redrawn(self):
         self.open("cluster")
         script = """import("./draw.js").then(async ({html, put}) => {
-            const list = document.querySelector("main").appendChild(html("div"));
+            const list = document.body.appendChild(html("div"));
             let [respond, calls] = [() => {}, 0];
             const onclick = () => new Promise((done) => ([respond, calls] = [done, calls + 1]));
             const draw = () => put(list, html("button", {"data-key": "row", onclick}));
