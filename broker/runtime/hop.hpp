@@ -1,8 +1,4 @@
 // Lets a coroutine run work on another executor and resume on its own. Callable on any executor.
-//
-// g++ 12 moves a lambda or a braced aggregate that is written inside a co_await expression by copying its bytes, which
-// a std::string does not survive: give it a name first, `auto work = [...] {...}; co_await hop<T>(there,
-// std::move(work));`.
 #pragma once
 
 #include <boost/asio/any_io_executor.hpp>
