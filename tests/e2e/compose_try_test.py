@@ -63,12 +63,9 @@ class Try(unittest.TestCase):
             self.assertTrue(matches([expected.replace('"position":5', '"position":1')], output), output)
         self.assertIn("<title>", self.shell("curl -f localhost:7400/ui/"))
 
-        if skips.node_version() < skips.NODE_MIN:
-            skips.note("README's subscriber needs a Node with WebSocket")
-        else:
-            (code,) = re.findall(r"```js\n(.*?)```", USES, re.S)
-            said = self.start(["node", "-e", code], "subscriber.log")
-            wait_until(lambda: "0 hello" in said(), 60, said, every_s=0.05)
+        (code,) = re.findall(r"```js\n(.*?)```", USES, re.S)
+        said = self.start([skips.node(), "-e", code], "subscriber.log")
+        wait_until(lambda: "0 hello" in said(), 60, said, every_s=0.05)
 
         bench = re.search(r" exec try (weir bench .*)", COMPOSE.read_text())[1]
         self.assertIn(f"$ build/release/{bench}\n", USES)

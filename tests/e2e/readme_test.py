@@ -85,12 +85,9 @@ class Readme(unittest.TestCase):
 
     def check_the_subscriber(self):
         """It prints the event that README has published, once, and then a new one."""
-        if skips.node_version() < skips.NODE_MIN:
-            skips.note("README's subscriber needs a Node with WebSocket")
-            return
         (code,) = re.findall(r"```js\n(.*?)```", README[0].read_text(), re.S)
         (self.folder / "subscriber.js").write_text(code)
-        log = self.start_in_background(f"node {self.folder}/subscriber.js")
+        log = self.start_in_background(f"{skips.node()} {self.folder}/subscriber.js")
         self.wait_until(lambda: "0 hello" in log.read_text(), lambda: f"the stored event:\n{log.read_text()}")
         self.run_one("""curl --fail 'localhost:7400/v1/events/greetings?id=g-2' -d '{"text":"again"}'""")
         self.wait_until(lambda: log.read_text() == "0 hello\n1 again\n", lambda: f"the new event:\n{log.read_text()}")
