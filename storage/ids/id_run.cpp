@@ -7,13 +7,12 @@
 #include <array>
 #include <atomic>
 #include <list>
-#include <numeric>
 #include <optional>
 #include <utility>
 
-#include "raft/check.hpp"
 #include "storage/direct_buffer.hpp"
 #include "storage/file.hpp"
+#include "storage/ids/id_buckets.hpp"
 #include "storage/ids/id_filter.hpp"
 #include "storage/ids/id_run_merge.hpp"
 #include "storage/ids/id_sorter.hpp"
@@ -28,10 +27,6 @@ constexpr std::size_t kRecordBytes = 16;
 constexpr std::size_t kRecordsOfBlock = (kRunBlockBytes - kChecksumEnd) / kRecordBytes;
 /// The head has a block of its own, so that blocks are pages.
 constexpr std::uint64_t kBlocksBegin = kRunBlockBytes;
-/// A record: key, ordinal | log index. An entry of 12 MiB has fewer events than 2^22.
-constexpr unsigned kOrdinalBits = 22;
-constexpr std::uint64_t kOrdinalMax = (std::uint64_t{1} << kOrdinalBits) - 1;
-static_assert(IdKey::kBits + kOrdinalBits == 64);
 /// How much is written and flushed at a time, past the page cache. A flush of the log never waits longer than for this,
 /// and the cache keeps what others read.
 constexpr std::size_t kPieceBlocks = File::kPieceBytes / kRunBlockBytes;
@@ -52,15 +47,6 @@ Piece new_piece(std::size_t blocks) {
 }
 
 using Record = IdRecord;
-
-Record pack(const KeyedPlace& id) {
-  WEIR_CHECK(id.place.ordinal <= kOrdinalMax, id.place.ordinal);
-  return {id.key.value << kOrdinalBits | id.place.ordinal, id.place.log_index.value};
-}
-
-IdPlace place_of(const Record& record) {
-  return {raft::Index{record.log_index}, static_cast<std::uint32_t>(record.key_and_ordinal & kOrdinalMax)};
-}
 
 Record record_in(std::string_view block, std::size_t number) {
   const std::size_t at = kChecksumEnd + number * kRecordBytes;
@@ -106,28 +92,6 @@ std::expected<Head, Error> decode_head(std::string_view bytes) {
               .tail_checksum = load_u64(bytes, 48)};
 }
 
-/// Records, divided by the upper bits of their keys into parts that are small enough for an IdSorter.
-class Parts {
- public:
-  static constexpr unsigned kBits = 8;
-  static constexpr std::size_t kCount = std::size_t{1} << kBits;
-
-  explicit Parts(const std::vector<KeyedPlace>& ids) : records_(ids.size()) {
-    const auto part_of = [](const KeyedPlace& id) { return id.key.value >> (IdKey::kBits - kBits); };
-    for (const KeyedPlace& id : ids) { ++begins_[part_of(id) + 1]; }
-    std::partial_sum(begins_.begin(), begins_.end(), begins_.begin());
-    auto next = begins_;
-    for (const KeyedPlace& id : ids) { records_[next[part_of(id)]++] = pack(id); }
-  }
-  [[nodiscard]] std::span<const Record> operator[](std::size_t part) const {
-    return std::span(records_).subspan(begins_[part], begins_[part + 1] - begins_[part]);
-  }
-
- private:
-  std::vector<Record> records_;
-  std::array<std::size_t, kCount + 1> begins_{};
-};
-
 class FileRun final : public IdRun {
  public:
   FileRun(File file, const Head& head, std::vector<std::uint64_t> fences, IdFilter filter)
@@ -149,8 +113,8 @@ class FileRun final : public IdRun {
   [[nodiscard]] bool is_damaged() const override { return is_damaged_.load(std::memory_order_relaxed); }
 
   [[nodiscard]] std::expected<void, Error> find(IdKey key, std::vector<IdPlace>& places) const override {
-    const std::uint64_t low = key.value << kOrdinalBits;
-    const std::uint64_t high = low | kOrdinalMax;
+    const std::uint64_t low = key.value << Record::kOrdinalBits;
+    const std::uint64_t high = low | Record::kOrdinalMax;
     // Places of one key may begin in the middle of a block and continue in the next.
     auto block = static_cast<std::uint64_t>(std::ranges::lower_bound(fences_, low) - fences_.begin());
     block -= block > 0 ? 1 : 0;
@@ -159,9 +123,7 @@ class FileRun final : public IdRun {
       if (auto read = read_blocks(block, bytes); !read) { return read; }
       for (std::size_t number = 0; number < records_in(block); ++number) {
         const Record record = record_in(bytes, number);
-        if (record.key_and_ordinal >= low && record.key_and_ordinal <= high) {
-          places.push_back(storage::place_of(record));
-        }
+        if (record.key() == key) { places.push_back(record.place()); }
       }
     }
     return {};
@@ -271,7 +233,7 @@ class Writer {
       store(at, record.key_and_ordinal);
       store(at + 8, record.log_index);
       at += kRecordBytes;
-      filter_.add({record.key_and_ordinal >> kOrdinalBits});
+      filter_.add(record.key());
     }
     count_ += records.size();
     in_block_ = (in_block_ + records.size()) % kRecordsOfBlock;
@@ -408,13 +370,15 @@ std::expected<std::shared_ptr<const IdRun>, Error> open_id_run(const std::string
 }
 
 std::expected<void, Error> write_id_run(const std::string& path, raft::Index first, raft::Index last,
-                                        const std::vector<KeyedPlace>& ids) {
+                                        const IdBuckets& ids) {
   auto writer = Writer::begin(path, ids.size());
   if (!writer) { return std::unexpected(std::move(writer.error())); }
-  const Parts parts(ids);
   IdSorter sorter;
-  for (std::size_t part = 0; part < Parts::kCount; ++part) {
-    if (auto added = writer->add(sorter.sorted(parts[part])); !added) { return added; }
+  std::vector<Record> bucket;
+  for (std::size_t number = 0; number < IdBuckets::kCount; ++number) {
+    bucket.clear();
+    ids.copy_bucket(number, bucket);
+    if (auto added = writer->add(sorter.sorted(bucket)); !added) { return added; }
   }
   return writer->finish(first, last);
 }

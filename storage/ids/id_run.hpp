@@ -21,6 +21,7 @@
 namespace weir::storage {
 
 struct Checkpoint;
+class IdBuckets;
 
 /// 128 bits of an id's hash (wire::id_hash); neither the table nor a run ever sees the id itself.
 struct IdHash {
@@ -103,9 +104,9 @@ inline constexpr std::string_view kLogIdsChain = "ids";
 /// Verifies head and filter; pages are verified when they are read. damaged, io, version; setup if there is no file.
 [[nodiscard]] std::expected<std::shared_ptr<const IdRun>, Error> open_id_run(const std::string& path);
 
-/// Writes the ids of entries [first, last], in any order, to `path`. The content is durable on return, the name is not.
+/// Writes the ids of entries [first, last] to `path`. The content is durable on return, the name is not.
 [[nodiscard]] std::expected<void, Error> write_id_run(const std::string& path, raft::Index first, raft::Index last,
-                                                      const std::vector<KeyedPlace>& ids);
+                                                      const IdBuckets& ids);
 /// Merges consecutive runs into one, without ids of entries before `first_needed`. All must come from open_id_run.
 [[nodiscard]] std::expected<void, Error> merge_id_runs(const std::string& path, const IdRuns& runs,
                                                        raft::Index first_needed);

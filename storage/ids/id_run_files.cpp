@@ -17,6 +17,7 @@
 #include "storage/checkpoints/checkpoint_file.hpp"
 #include "storage/file.hpp"
 #include "storage/folder.hpp"
+#include "storage/ids/id_buckets.hpp"
 #include "storage/row_format.hpp"
 
 namespace weir::storage {
@@ -175,15 +176,14 @@ std::expected<void, Error> IdRunFiles::take_ids(const CheckpointFiles& checkpoin
       return std::unexpected(Error{Errc::version, checkpoints.path_of(record.index) + ": " + read.error()});
     }
     if (ids.size() < kIdsOfRun && record.index != up_to) { continue; }
-    if (auto added = add(record.index, ids, first_needed); !added) { return added; }
+    if (auto added = add(record.index, IdBuckets(ids), first_needed); !added) { return added; }
     ids.clear();
   }
   merge(first_needed);
   return {};
 }
 
-std::expected<void, Error> IdRunFiles::add(raft::Index last, const std::vector<KeyedPlace>& ids,
-                                           raft::Index first_needed) {
+std::expected<void, Error> IdRunFiles::add(raft::Index last, const IdBuckets& ids, raft::Index first_needed) {
   if (auto added = append(last, write_id_run(begun_, covered().next(), last, ids)); !added) { return added; }
   if (runs().size() >= kRunsMax) { merge(first_needed); }
   return {};

@@ -49,9 +49,8 @@ class IdRunFiles {
   [[nodiscard]] std::expected<void, Error> take_ids(const CheckpointFiles& checkpoints, raft::Index up_to,
                                                     const IdsOf& ids_of, raft::Index first_needed);
 
-  /// Adds the ids of entries [covered() + 1, last], in any order. Durable on return. An error changes no run.
-  [[nodiscard]] std::expected<void, Error> add(raft::Index last, const std::vector<KeyedPlace>& ids,
-                                               raft::Index first_needed);
+  /// Adds the ids of entries [covered() + 1, last]. Durable on return. An error changes no run.
+  [[nodiscard]] std::expected<void, Error> add(raft::Index last, const IdBuckets& ids, raft::Index first_needed);
   /// The same with all ids of `parts`, which are runs of another chain.
   [[nodiscard]] std::expected<void, Error> add_merged(raft::Index last, const IdRuns& parts);
   /// Merges runs as kFanIn says, without ids of entries before `first_needed`. If this fails, there are more runs until

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <numeric>
@@ -12,13 +11,9 @@
 #include <utility>
 #include <vector>
 
-namespace weir::storage {
+#include "storage/ids/id_record.hpp"
 
-struct IdRecord {
-  std::uint64_t key_and_ordinal = 0;
-  std::uint64_t log_index = 0;
-  friend auto operator<=>(const IdRecord&, const IdRecord&) = default;
-};
+namespace weir::storage {
 
 /// Sorts as many records as fit into the processor's cache. Keys are spread evenly, so a key nearly gives its place.
 class IdSorter {

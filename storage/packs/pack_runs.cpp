@@ -129,22 +129,24 @@ PackRuns::Done PackRuns::extend(IdRunFiles& chain, std::span<const IndexedPack> 
 }
 
 PackRuns::Done PackRuns::add_run(IdRunFiles& chain, std::span<const IndexedPack> packs, const KeysOf& keys_of) {
-  raft::Index last;
+  const auto pending = pending_behind(chain.covered());
+  IdBuckets waiting = pending == nullptr ? IdBuckets() : pending->keys();
   std::vector<KeyedPlace> keys;
-  if (const auto pending = pending_behind(chain.covered())) {
-    keys.reserve(pending->size() + packs.front().key_count);
-    pending->copy_to(keys);
-  }
+  const auto take_all = [&waiting, &keys] {
+    waiting.add(keys);
+    keys.clear();
+    return std::exchange(waiting, {});
+  };
+  raft::Index last;
   for (const IndexedPack& pack : packs) {
-    if (keys.size() >= keys_in_memory_) {
-      if (auto drafted = drafts_.add(drafts_.covered().next(), keys, kAllKeys); !drafted) { return drafted; }
-      keys.clear();
+    if (waiting.size() + keys.size() >= keys_in_memory_) {
+      if (auto drafted = drafts_.add(drafts_.covered().next(), take_all(), kAllKeys); !drafted) { return drafted; }
     }
     if (auto found = keys_of(pack.file, keys); !found) { return found; }
     last = std::max(last, pack.last_index);
   }
-  if (drafts_.runs().empty()) { return chain.add(last, keys, kAllKeys); }
-  if (auto drafted = drafts_.add(drafts_.covered().next(), keys, kAllKeys); !drafted) { return drafted; }
+  if (drafts_.runs().empty()) { return chain.add(last, take_all(), kAllKeys); }
+  if (auto drafted = drafts_.add(drafts_.covered().next(), take_all(), kAllKeys); !drafted) { return drafted; }
   return chain.add_merged(last, drafts_.runs());
 }
 

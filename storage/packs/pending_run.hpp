@@ -5,10 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
-#include <memory>
 #include <span>
 #include <vector>
 
+#include "storage/ids/id_buckets.hpp"
 #include "storage/ids/id_filter.hpp"
 #include "storage/ids/id_run.hpp"
 
@@ -23,9 +23,9 @@ class PendingRun final : public IdRun {
 
   [[nodiscard]] raft::Index first_index() const override { return first_; }
   [[nodiscard]] raft::Index last_index() const override { return last_; }
-  [[nodiscard]] std::uint64_t size() const override { return size_; }
+  [[nodiscard]] std::uint64_t size() const override { return keys_.size(); }
   [[nodiscard]] std::size_t memory_bytes() const override {
-    return filter_.memory_bytes() + (size_ * sizeof(KeyedPlace));
+    return filter_.memory_bytes() + (size() * sizeof(IdRecord));
   }
   [[nodiscard]] bool may_contain(IdKey key) const override { return filter_.may_contain(key); }
   void add_candidates(std::span<const IdKey> keys, std::vector<std::uint32_t>& numbers) const override {
@@ -33,19 +33,13 @@ class PendingRun final : public IdRun {
   }
   [[nodiscard]] std::expected<void, Error> find(IdKey key, std::vector<IdPlace>& places) const override;
 
-  /// Appends all of its keys.
-  void copy_to(std::vector<KeyedPlace>& keys) const;
+  [[nodiscard]] const IdBuckets& keys() const { return keys_; }
 
  private:
-  /// Keys in buckets by their upper bits. A bucket is scanned, which is cheaper than to sort keys that are seldom
-  /// found.
-  struct Part;
-
   raft::Index first_;
   raft::Index last_;
-  std::uint64_t size_ = 0;
   IdFilter filter_;
-  std::vector<std::shared_ptr<const Part>> parts_;
+  IdBuckets keys_;
 };
 
 }  // namespace weir::storage

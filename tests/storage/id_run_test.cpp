@@ -8,6 +8,7 @@
 #include <ranges>
 
 #include "storage/checkpoints/checkpoint_file.hpp"
+#include "storage/ids/id_buckets.hpp"
 #include "storage/ids/id_filter.hpp"
 #include "storage/ids/id_run.hpp"
 #include "storage/ids/id_run_files.hpp"
@@ -55,7 +56,7 @@ std::vector<IdPlace> find(const IdRuns& runs, IdKey wanted) {
 class IdRunTest : public testing::Test {
  protected:
   std::shared_ptr<const IdRun> written(std::vector<KeyedPlace> ids, std::uint64_t first, std::uint64_t last) {
-    EXPECT_TRUE(write_id_run(path_, Index{first}, Index{last}, ids).has_value());
+    EXPECT_TRUE(write_id_run(path_, Index{first}, Index{last}, IdBuckets(ids)).has_value());
     auto run = open_id_run(path_);
     EXPECT_TRUE(run.has_value()) << run.error().text;
     return run.value_or(nullptr);
@@ -172,7 +173,7 @@ TEST_F(IdRunTest, MergedTheyHoldWhatIsStillWanted) {
     auto ids = ids_of(first, first + 9, 200);
     all.insert(all.end(), ids.begin(), ids.end());
     const std::string path = folder_ / std::to_string(first);
-    ASSERT_TRUE(write_id_run(path, Index{first}, Index{first + 9}, ids).has_value());
+    ASSERT_TRUE(write_id_run(path, Index{first}, Index{first + 9}, IdBuckets(ids)).has_value());
     runs.push_back(*open_id_run(path));
   }
   ASSERT_TRUE(merge_id_runs(path_, runs, Index{16}).has_value());
@@ -209,7 +210,7 @@ TEST_F(IdRunTest, AreWrittenAndMergedInOrderHoweverTheirKeysAreSpread) {
       }
       std::ranges::shuffle(ids, random);
       const std::string path = folder_ / std::to_string(index);
-      ASSERT_TRUE(write_id_run(path, Index{index}, Index{index}, ids).has_value());
+      ASSERT_TRUE(write_id_run(path, Index{index}, Index{index}, IdBuckets(ids)).has_value());
       runs.push_back(open_id_run(path).value());
     }
     ASSERT_TRUE(merge_id_runs(path_, runs, Index{2}).has_value());
@@ -249,7 +250,7 @@ class IdRunFilesTest : public testing::Test {
   }
   void add(std::uint64_t last, Index first_needed = {}) {
     auto ids = ids_of(files_->covered().value + 1, last, 50);
-    ASSERT_TRUE(files_->add(Index{last}, ids, first_needed).has_value());
+    ASSERT_TRUE(files_->add(Index{last}, IdBuckets(ids), first_needed).has_value());
     files_->merge(first_needed);
   }
   [[nodiscard]] std::vector<std::string> names() const {
@@ -380,7 +381,7 @@ TEST_F(IdRunFilesTest, OneThatCannotBePutInPlaceLeavesNoFile) {
   add(10);
   {
     const FolderFlushFails failing;
-    EXPECT_FALSE(files_->add(Index{20}, ids_of(11, 20, 50), {}).has_value());
+    EXPECT_FALSE(files_->add(Index{20}, IdBuckets(ids_of(11, 20, 50)), {}).has_value());
   }
   EXPECT_THAT(names(), ElementsAre(id_run_file_name(Index{1}, Index{10})));
   add(30);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/ids/id_buckets.hpp"
 #include "storage/ids/id_run_files.hpp"
 #include "tests/storage/sample.hpp"
 
@@ -39,7 +40,7 @@ class PacedMerge : public testing::Test {
       const std::uint64_t mixed = ((entry.value * kMany) + ordinal) * 0x9e3779b97f4a7c15ULL;
       ids.push_back({.key = {mixed >> (64 - IdKey::kBits)}, .place = {.log_index = entry, .ordinal = ordinal}});
     }
-    ASSERT_TRUE(files_->add(entry, ids, {}).has_value());
+    ASSERT_TRUE(files_->add(entry, IdBuckets(ids), {}).has_value());
     files_->merge({});
     added_.insert(added_.end(), ids.begin(), ids.end());
   }
