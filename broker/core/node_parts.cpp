@@ -91,6 +91,7 @@ Packing::Uses Node::Parts::for_packs(Disk& disk, PeerNetwork& network, const Clo
           .clock = clock,
           .room = [this] { return writes.room(); },
           .has_busy_publishers = [this] { return fetching.pace.is_busy(); },
+          .wants_frames = [this] { return writes.cluster_backlog().wants_frames(); },
           .trimmed_to = [this](raft::Index index) { return chores.retention.erase_to(index); }};
 }
 

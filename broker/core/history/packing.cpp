@@ -31,7 +31,7 @@ Packer::Hooks Packing::packer_hooks() {
   return {.waits_for_room =
               [this] { return node_.trimming.may_have_packed_to_free() && node_.room() != storage::DiskSpace::enough; },
           .waits_for_runs = [this] { return renewal_.is_due_or_running(); },
-          .is_behind = [this] { return backlog_.is_behind(); },
+          .is_under_load = [this] { return backlog_.is_behind() || node_.wants_frames(); },
           .turn = [this] { return turn_to_build(); },
           .built = [this](const BuiltPack& pack) { comparison_.built(pack); },
           .trouble = trouble(Blocks::node)};

@@ -39,6 +39,8 @@ class Packing {
     std::function<storage::DiskSpace()> room;
     /// ReadPace::is_busy.
     std::function<bool()> has_busy_publishers;
+    /// ClusterBacklog::wants_frames.
+    std::function<bool()> wants_frames;
     Purges::TrimmedTo trimmed_to;
   };
   explicit Packing(const Uses& uses);

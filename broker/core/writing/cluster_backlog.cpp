@@ -38,7 +38,7 @@ void ClusterBacklog::hear(raft::NodeId member, const wire::BacklogReport& report
 
 Backpressure ClusterBacklog::backpressure() const {
   Backpressure result = limit();
-  result.wants_frames = framing_.is_on() && state_.level() >= wire::Level::framed_events;
+  result.wants_frames = wants_frames();
   return result;
 }
 

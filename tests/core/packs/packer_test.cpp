@@ -10,6 +10,7 @@
 
 #include "broker/core/history/packer/draft_source.hpp"
 #include "broker/core/history/packer/pack_content.hpp"
+#include "broker/core/writing/framing_switch.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -146,7 +147,8 @@ TEST(Packer, IsSparedARequestWhoseHeaderNamesAloneWouldFillItsMemory) {
   EXPECT_EQ(one.state().last_position(), Position{1'600});
 }
 
-TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
+/// Events that each level of compression brings to another size.
+Request wordy_request() {
   Request request;
   std::mt19937_64 random(1);
   for (int i = 0; i < 100; ++i) {
@@ -154,6 +156,11 @@ TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
     for (int word = 0; word < 40; ++word) { body += "word" + std::to_string(random() % 200) + " "; }
     request.events.push_back({.topic = "t", .id = std::to_string(i), .body = std::move(body)});
   }
+  return request;
+}
+
+TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
+  const Request request = wordy_request();
   for (const bool is_behind : {false, true}) {
     // A pack of version 1 can be made again from its rows.
     PackedNode one([](NodeConfig& config) { config.level_known = wire::kLevelServed; });
@@ -173,6 +180,25 @@ TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
     EXPECT_EQ(has_level(storage::packs::kLightZstdLevel), is_behind);
     EXPECT_EQ(has_level(storage::packs::kZstdLevel), !is_behind);
   }
+}
+
+TEST(Packer, CompressesLightlyUntilTheLoadFalls) {
+  constexpr std::uint64_t kWindowMs = FramingSwitch::kWindowUs / 1'000;
+  const auto size_after_backlog = [](std::uint64_t backlog_bytes, std::uint64_t idle_ms) {
+    PackedNode one;
+    one.log_bytes = backlog_bytes;
+    one.pass_ms(400);
+    one.log_bytes = 0;
+    one.pass_ms(idle_ms);
+    one.publish(wordy_request());
+    one.pack_all();
+    EXPECT_EQ(one.shelf().packs.size(), 1U);
+    return one.shelf().packs[0].file->size();
+  };
+  const std::uint64_t behind = PackLimits{}.log_bytes + (2 * PackLimits{}.segment_bytes);
+  const std::uint64_t noticeably_larger = size_after_backlog(0, 0) * 21 / 20;
+  EXPECT_GT(size_after_backlog(behind, 0), noticeably_larger);
+  EXPECT_LT(size_after_backlog(behind, 2 * kWindowMs), noticeably_larger);
 }
 
 }  // namespace

@@ -98,7 +98,6 @@ void PackContent::add_kept(std::string_view topic, const LoggedSpan& span, std::
   if (spans.size() < spans.capacity()) { storage::prefetch_start(&spans.back() + 1, 2 * sizeof span, kLinesMax); }
   facts_.events += span.count;
   facts_.ids += keys.size();
-  framed_events_ += span.is_framed ? span.count : 0;
   const storage::IdPlace place = place_in_pack({.topic = topic, .log_index = span.entry->index});
   for (const storage::IdKey key : keys) { keys_.push_back({.key = key, .place = place}); }
 }
@@ -268,7 +267,6 @@ std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const Pa
     blocks.emplace_back(block);
     return Written();
   };
-  if (2 * framed_events_ > facts_.events) { zstd_level = storage::packs::kLightZstdLevel; }
   storage::packs::PackWriter writer(
       {.number = row.number, .first_index = row.first_index, .last_index = row.last_index}, append, zstd_level,
       version_);

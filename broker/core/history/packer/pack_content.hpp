@@ -54,7 +54,7 @@ class PackContent {
     raft::Bytes bytes;
     std::vector<storage::KeyedPlace> keys;  ///< of its topics and ids, for the runs
   };
-  /// Call once, and last: it frees the rows. A pack that mostly copies frames is compressed lightly, as they are.
+  /// Call once, and last: it frees the rows.
   [[nodiscard]] std::expected<Encoded, storage::Error> encode(const PackRow& row, int zstd_level);
 
  private:
@@ -97,7 +97,6 @@ class PackContent {
   OfTopic* last_topic_ = nullptr;
   std::vector<storage::KeyedPlace> keys_;
   PackFacts facts_;
-  std::uint64_t framed_events_ = 0;
 };
 
 }  // namespace weir::broker

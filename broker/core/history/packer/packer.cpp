@@ -195,7 +195,7 @@ void Packer::draft_from_skipped(const PackRow& row, RuleCopy rules) {
 PackFormat Packer::format_of(std::uint64_t number) const {
   const storage::packs::PackVersion version = pack_version_at(state_, raft::Index{number});
   const bool is_cut = state_.local_packs().job(number)->source == PackSource::log;
-  const bool is_light = hooks_.is_behind() && !lacks_room_;
+  const bool is_light = hooks_.is_under_load() && !lacks_room_;
   return {
       .version = version,
       .grouping = is_cut && version == storage::packs::PackVersion::spans ? Grouping::spans : Grouping::single_events,

@@ -33,8 +33,8 @@ class Packer : public Task {
     std::function<bool()> waits_for_room;
     /// RunRenewal::is_due_or_running.
     std::function<bool()> waits_for_runs;
-    /// Packing does not keep up with the publishers, so speed counts for more than size.
-    std::function<bool()> is_behind;
+    /// Packing does not keep up with the publishers, or only thanks to frames. Speed then counts for more than size.
+    std::function<bool()> is_under_load;
     /// Set while builds should be spread over time (BuildRota).
     std::function<std::optional<BuildRota::Turn>()> turn;
     /// This pack was put on the shelf.
