@@ -1,5 +1,6 @@
 #include "storage/packs/pack_check.hpp"
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -304,8 +305,8 @@ std::expected<void, Error> check_checksums(ReadAt read_at, std::uint64_t file_si
   return checking::each_block(pack->id_directory(), [&pack](const IdSlice& slice) { return pack->verify(slice); });
 }
 
-std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, raft::Bytes bytes, CopiedFrames copied) {
-  const auto pack = checking::open_numbered(reading(bytes.view()), bytes.size(), number);
+std::expected<CheckedPack, Error> CheckedPack::of(std::uint64_t number, PackBytes bytes, CopiedFrames copied) {
+  const auto pack = checking::open_numbered(std::bind_front(&PackBytes::read_at, &bytes), bytes.size(), number);
   auto check = pack ? PackCheck::begin(*pack, copied) : std::unexpected(pack.error());
   if (auto checked = check ? check->finish() : std::unexpected(check.error()); !checked) {
     return in_file("pack " + std::to_string(number), std::move(checked.error()));

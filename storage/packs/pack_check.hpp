@@ -5,11 +5,10 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
-#include <string_view>
 #include <utility>
 
-#include "raft/types.hpp"
 #include "storage/error.hpp"
+#include "storage/packs/pack_bytes.hpp"
 #include "storage/packs/pack_reader.hpp"
 
 namespace weir::storage::packs {
@@ -53,17 +52,17 @@ class PackCheck {
 /// The bytes of a pack, which have passed check_pack. So the check need not run on the thread that writes them.
 class CheckedPack {
  public:
-  [[nodiscard]] static std::expected<CheckedPack, Error> of(std::uint64_t number, raft::Bytes bytes,
+  [[nodiscard]] static std::expected<CheckedPack, Error> of(std::uint64_t number, PackBytes bytes,
                                                             CopiedFrames copied = CopiedFrames::decompress);
 
   [[nodiscard]] std::uint64_t number() const { return number_; }
-  [[nodiscard]] std::string_view bytes() const { return bytes_.view(); }
+  [[nodiscard]] const PackBytes& bytes() const { return bytes_; }
 
  private:
-  CheckedPack(std::uint64_t number, raft::Bytes bytes) : number_(number), bytes_(std::move(bytes)) {}
+  CheckedPack(std::uint64_t number, PackBytes bytes) : number_(number), bytes_(std::move(bytes)) {}
 
   std::uint64_t number_;
-  raft::Bytes bytes_;
+  PackBytes bytes_;
 };
 
 }  // namespace weir::storage::packs

@@ -48,13 +48,13 @@ std::span<char> next_piece(const File& file, DirectBuffer& buffer, std::size_t b
 }
 
 /// Writes and flushes the file piece by piece, and verifies what the disk has.
-std::expected<void, Error> write_pack(const std::string& path, std::string_view bytes) {
+std::expected<void, Error> write_pack(const std::string& path, const packs::PackBytes& bytes) {
   auto file = File::open(path, O_RDWR | O_CREAT | O_TRUNC, "create the file");
   if (!file) { return std::unexpected(std::move(file.error())); }
   DirectBuffer buffer(std::min(File::kPieceBytes, bytes.size()));
   for (std::size_t at = 0; at < bytes.size(); at += File::kPieceBytes) {
     const std::span<char> piece = next_piece(*file, buffer, bytes.size() - at);
-    bytes.copy(piece.data(), piece.size(), at);
+    if (auto copied = bytes.read_at(at, piece); !copied) { return copied; }
     if (auto written = file->write_at(at, {piece.data(), piece.size()}); !written) { return written; }
     if (auto synced = file->sync(); !synced) { return synced; }
   }
@@ -62,7 +62,7 @@ std::expected<void, Error> write_pack(const std::string& path, std::string_view 
   for (std::size_t at = 0; at < bytes.size(); at += File::kPieceBytes) {
     const std::span<char> piece = next_piece(*file, buffer, bytes.size() - at);
     if (auto read = file->read_at(at, piece); !read) { return read; }
-    if (std::string_view(piece.data(), piece.size()) != bytes.substr(at, piece.size())) {
+    if (!bytes.has_at(at, std::string_view(piece))) {
       return in_file(path, {Errc::damaged, "is not what was written"});
     }
   }
@@ -70,7 +70,8 @@ std::expected<void, Error> write_pack(const std::string& path, std::string_view 
 }
 
 /// An error leaves no file.
-std::expected<void, Error> store_pack(const std::string& generation, const DiskPack& pack, std::string_view bytes) {
+std::expected<void, Error> store_pack(const std::string& generation, const DiskPack& pack,
+                                      const packs::PackBytes& bytes) {
   const std::string begun = generation + kBegunPackName;
   const std::string& path = pack.file().path();
   auto stored = write_pack(begun, bytes);
@@ -240,10 +241,11 @@ DiskPackPtr PackFiles::replace(std::uint64_t number, const DiskPackPtr& pack) {
 
 std::expected<PackFilePtr, Error> PackFiles::put_checked(const packs::CheckedPack& checked) {
   const std::uint64_t number = checked.number();
-  const std::string_view bytes = checked.bytes();
+  const packs::PackBytes& bytes = checked.bytes();
   const auto folder = generation();
   if (!folder) { return replaced_by_snapshot(); }
-  const PackRecord record{.number = number, .copy = ++last_copy_, .bytes = bytes.size(), .checksum = xxh3(bytes)};
+  const PackRecord record{
+      .number = number, .copy = ++last_copy_, .bytes = bytes.size(), .checksum = xxh3(bytes.parts())};
   const auto pack = std::make_shared<DiskPack>(folder, record);
   auto stored = with_reserve(segment_files_, [&](SegmentFiles::ReserveUse* /*use*/) -> std::expected<void, Error> {
     if (const auto files = segment_files_.lock(); files && !files->may_take_pack(bytes.size())) {

@@ -89,7 +89,7 @@ class PackStore {
   [[nodiscard]] virtual std::expected<PackFilePtr, Error> put_checked(const packs::CheckedPack& pack) = 0;
   /// Checks the bytes first.
   [[nodiscard]] std::expected<PackFilePtr, Error> put(std::uint64_t number, std::string_view bytes) {
-    auto pack = packs::CheckedPack::of(number, raft::Bytes(nullptr, bytes));
+    auto pack = packs::CheckedPack::of(number, packs::PackBytes(raft::Bytes(nullptr, bytes)));
     if (!pack) { return std::unexpected(std::move(pack.error())); }
     return put_checked(*pack);
   }

@@ -27,6 +27,12 @@ namespace weir::sim {
 /// The text of every error that a test has requested.
 inline constexpr const char* kFaultOnRequest = "as asked for";
 
+[[nodiscard]] inline std::string joined(const storage::packs::PackBytes& bytes) {
+  std::string whole;
+  for (const std::string_view part : bytes.parts()) { whole += part; }
+  return whole;
+}
+
 class MemoryPackFile final : public storage::PackFile {
  public:
   MemoryPackFile(std::uint64_t number, std::string bytes) : number_(number), bytes_(std::move(bytes)) {}
@@ -130,8 +136,8 @@ class SimPackStore final : public storage::PackStore {
       const storage::packs::CheckedPack& pack) override {
     if (is_retired_) { return replaced(); }
     if (const auto code = std::exchange(disk_->fail_next_put, std::nullopt)) { return as_asked(*code); }
-    const auto file = std::make_shared<MemoryPackFile>(
-        pack.number(), disk_->repack ? disk_->repack(pack.bytes()) : std::string(pack.bytes()));
+    const std::string bytes = joined(pack.bytes());
+    const auto file = std::make_shared<MemoryPackFile>(pack.number(), disk_->repack ? disk_->repack(bytes) : bytes);
     disk_->add(file);
     return storage::PackFilePtr(file);
   }

@@ -240,7 +240,7 @@ TEST(SpanPack, AFrameThatIsNotWhatTheEntrySaysIsDamageAlthoughAllChecksumsHold) 
   for (const std::string& frame : {frame_of("short"), frame_of(std::string(1'000'000, 'x')), huge, std::string("?")}) {
     const std::string file = sample_span_pack(frame);
     const std::uint64_t number = sample_pack_name().number;
-    const raft::Bytes bytes(nullptr, file);
+    const PackBytes bytes(raft::Bytes(nullptr, file));
     EXPECT_TRUE(CheckedPack::of(number, bytes, CopiedFrames::trust).has_value());
     EXPECT_EQ(CheckedPack::of(number, bytes).error().code, Errc::damaged);
     EXPECT_EQ(check_checksums(reading(file), file.size(), number).error().code, Errc::damaged);

@@ -121,7 +121,7 @@ constexpr PackRow kMixedRow{.number = 20'001,
                             .last_position = {}};
 
 BuiltPack pack_with(const PackContent::Encoded& encoded) {
-  const auto file = std::make_shared<sim::MemoryPackFile>(kMixedRow.number, std::string(encoded.bytes.view()));
+  const auto file = std::make_shared<sim::MemoryPackFile>(kMixedRow.number, sim::joined(encoded.bytes));
   EXPECT_TRUE(file->check().has_value());
   return {.row = kMixedRow, .facts = encoded.facts, .file = file};
 }

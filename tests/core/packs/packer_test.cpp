@@ -174,7 +174,7 @@ TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
       const PackRules rules{RuleCopy(PackJob{})};
       PackContent content(rules);
       EXPECT_TRUE(content.add_pack(pack).has_value());
-      return content.encode(pack.row, level).value().bytes.view() ==
+      return sim::joined(content.encode(pack.row, level).value().bytes) ==
              one.image.packs().files.at(pack.row.number)->bytes();
     };
     EXPECT_EQ(has_level(storage::packs::kLightZstdLevel), is_behind);

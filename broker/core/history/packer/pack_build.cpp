@@ -27,7 +27,7 @@ namespace {
   return failed_in(nullptr, std::move(error));
 }
 
-[[nodiscard]] PackResult<PackDraft> with_checked_file(PackDraft draft, raft::Bytes bytes) {
+[[nodiscard]] PackResult<PackDraft> with_checked_file(PackDraft draft, storage::packs::PackBytes bytes) {
   auto file = storage::packs::CheckedPack::of(draft.row.number, std::move(bytes), storage::packs::CopiedFrames::trust);
   if (!file) { return new_file_failed(std::move(file.error())); }
   draft.file = *std::move(file);
@@ -85,7 +85,7 @@ std::optional<PackResult<PackDraft>> PackDrafting::operator()(const storage::Log
 PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
   // They are large, so they are freed here and not on the core strand.
   const auto rules = std::move(rules_);
-  const auto content = std::move(content_);
+  auto content = std::move(content_);
   if (in_log_) {
     const auto added = add_stretch(log, *in_log_, format_.grouping, *content);
     if (!added) { return failed_in(nullptr, added.error()); }
@@ -93,6 +93,7 @@ PackResult<PackDraft> PackDrafting::finish(const storage::LogStore& log) {
   }
   if (content->is_empty()) { return std::move(draft_); }
   auto encoded = content->encode(draft_.row, format_.zstd_level);
+  content.reset();
   if (!encoded) { return failed_in(nullptr, std::move(encoded.error())); }
   draft_.facts = encoded->facts;
   draft_.keys = std::move(encoded->keys);
@@ -113,7 +114,7 @@ PackResult<PackDraft> draft_from_copy(storage::ObjectStore& bucket, const PackRo
   auto file = fetch_evicted_file(bucket, copy);
   if (!file) { return failed_in(nullptr, std::move(file.error())); }
   return with_checked_file({.row = row, .relief = Relief::copy, .facts = PackFacts::of(copy)},
-                           raft::Bytes::own(*std::move(file)));
+                           storage::packs::PackBytes(raft::Bytes::own(*std::move(file))));
 }
 
 PackResult<FinishedJob> write_draft(const PackDraft& draft, const Shelf& shelf, const storage::LogStore& log,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "broker/core/history/shelf/open_pack.hpp"
@@ -45,15 +44,6 @@ template <class Row>
     if (auto added = writer.add(*rows[i]); !added) { return added; }
   }
   return {};
-}
-
-[[nodiscard]] raft::Bytes joined(const std::vector<std::string>& parts) {
-  std::size_t size = 0;
-  for (const std::string& part : parts) { size += part.size(); }
-  std::string bytes;
-  bytes.reserve(size);
-  for (const std::string& part : parts) { bytes += part; }
-  return raft::Bytes::own(std::move(bytes));
 }
 
 }  // namespace
@@ -262,9 +252,9 @@ PackContent::Written PackContent::write_ids(storage::packs::PackWriter& writer,
 }
 
 std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const PackRow& row, int zstd_level) {
-  std::vector<std::string> blocks;
-  const auto append = [&blocks](std::string_view block) {
-    blocks.emplace_back(block);
+  storage::packs::PackBytes bytes;
+  const auto append = [&bytes](std::string_view block) {
+    bytes.append(raft::Bytes::copy_of(block));
     return Written();
   };
   storage::packs::PackWriter writer(
@@ -276,13 +266,7 @@ std::expected<PackContent::Encoded, storage::Error> PackContent::encode(const Pa
   const auto trailer = writer.finish();
   if (!trailer) { return std::unexpected(trailer.error()); }
   facts_.content_digest = trailer->content_digest();
-  // The file takes the memory of the rows.
-  last_topic_ = nullptr;
-  topics_.clear();
-  held_.clear();
-  entries_.clear();
-  arena_ = Arena();
-  return Encoded{.facts = facts_, .bytes = joined(blocks), .keys = std::move(keys_)};
+  return Encoded{.facts = facts_, .bytes = std::move(bytes), .keys = std::move(keys_)};
 }
 
 }  // namespace weir::broker

@@ -16,6 +16,7 @@
 #include "broker/core/history/shelf/pack_keys.hpp"
 #include "broker/core/history/shelf/pack_rules.hpp"
 #include "broker/core/history/shelf/pack_work.hpp"
+#include "storage/packs/pack_bytes.hpp"
 #include "storage/packs/pack_writer.hpp"
 
 namespace weir::broker {
@@ -51,10 +52,10 @@ class PackContent {
 
   struct Encoded {
     PackFacts facts;
-    raft::Bytes bytes;
+    storage::packs::PackBytes bytes;
     std::vector<storage::KeyedPlace> keys;  ///< of its topics and ids, for the runs
   };
-  /// Call once, and last: it frees the rows.
+  /// Call once, and last.
   [[nodiscard]] std::expected<Encoded, storage::Error> encode(const PackRow& row, int zstd_level);
 
  private:
