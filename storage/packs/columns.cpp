@@ -111,10 +111,13 @@ std::expected<ColumnReader, Error> ColumnReader::open(std::string_view block, Co
   return reader;
 }
 
+/// Not by take_varint: g++ copies its result through memory, where the processor stalls on it.
 [[gnu::flatten]] std::uint64_t ColumnReader::long_number(Values& values) {
-  const auto value = take_varint(values.rest);
-  has_overrun_ = has_overrun_ || !value;
-  return value.value_or(0);
+  std::uint64_t value = 0;
+  const std::size_t size = values::read_varint(values.rest.data(), values.rest.size(), value);
+  values.rest.remove_prefix(size);
+  has_overrun_ = has_overrun_ || size == 0;
+  return size == 0 ? 0 : value;
 }
 
 void ColumnReader::each_run(Column column, std::uint64_t rows, auto take) {
