@@ -232,6 +232,18 @@ def sizes(results: Results) -> str:
     return table(["what", "takes", "benchmark"], rows)
 
 
+def leading(results: Results) -> str:
+    def single_events(row: str) -> list[str]:
+        broker, durability = BROKERS[row]
+        rate = value(results.of("compare", "lasting", row), RATE)
+        return [broker.format_map(results.conditions), "single events", durability, rate]
+
+    weir, fsynced = BROKERS[SINGLY]
+    batches = [weir, "batches of 100", fsynced, value(results.flood(), f"last third, {RATE}")]
+    head = ["the rate that lasts: JSON of 200 bytes, with ids", "sent as", "before the ack", RATE]
+    return table(head, [batches, *map(single_events, (SINGLY, NATS, NATS_ALWAYS))])
+
+
 def headline(results: Results) -> str:
     delivery, crowd = results.work(DELIVERY), results.of("live", "a3", WEIR)
     without_leader = median(results.of("failover", "failover", programs.KILL), "time without leader, median ms")
@@ -241,10 +253,6 @@ def headline(results: Results) -> str:
         return ratio(results.of("compare", name, SINGLY), results.of("compare", name, peer), figure) + " ×"
 
     ours = [
-        [
-            "the rate that lasts, on default settings: batches of JSON events of 200 bytes, with ids",
-            f"{value(results.flood(), f'last third, {RATE}')} events/s",
-        ],
         [
             "requests that share an fsync when publishes, keyed batches, claims and workers mix",
             f"{ratio(of_all_kinds, of_one_kind, mixed.SHARED)} × those of publishes alone",
@@ -260,7 +268,7 @@ def headline(results: Results) -> str:
     theirs = [
         [what, against(name, NATS_ALWAYS, figure), against(name, NATS, figure)]
         for what, name, figure in (
-            ("events/s: single events with ids, 1,000 in flight", "with_ids", RATE),
+            ("events/s in a burst: single events with ids, 1,000 in flight", "with_ids", RATE),
             ("median latency: one event at a time; less is better", "one_outstanding", P50),
         )
     ]
@@ -268,8 +276,7 @@ def headline(results: Results) -> str:
     return "\n\n".join([table(["what", "figure"], ours), table(head + durabilities, theirs)])
 
 
+OF_README = (leading, headline)
+OF_BENCH_README = (conditions, lasting, bursts, latency, reading, costs, live, brokers, failover, sizes)
 # What a page gets between `<!-- figures: NAME -->` and `<!-- end -->`.
-BLOCKS: Mapping[str, Callable[[Results], str]] = {
-    block.__name__: block
-    for block in (headline, conditions, lasting, bursts, latency, reading, costs, live, brokers, failover, sizes)
-}
+BLOCKS: Mapping[str, Callable[[Results], str]] = {block.__name__: block for block in (*OF_README, *OF_BENCH_README)}
