@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -110,6 +111,19 @@ std::string take_back(std::span<const PemFile> files, std::size_t placed) {
   return {};
 }
 
+/// Flushes each directory once. After the first, nothing is taken back, because a power cut would bring it back.
+std::expected<void, std::string> flush_names(std::span<const PemFile> files) {
+  std::set<std::filesystem::path> directories;
+  for (const PemFile& file : files) {
+    if (!directories.insert(std::filesystem::path(file.path).parent_path()).second) { continue; }
+    const auto named = flush_name(file.path);
+    if (named) { continue; }
+    if (directories.size() == 1) { return std::unexpected(named.error() + take_back(files, files.size())); }
+    return std::unexpected(named.error() + "; the files were written, but a power cut may undo that");
+  }
+  return {};
+}
+
 /// Replaces no file until all are written.
 std::expected<void, std::string> write_pem_files(const std::vector<PemFile>& files) {
   for (const PemFile& file : files) {
@@ -121,12 +135,7 @@ std::expected<void, std::string> write_pem_files(const std::vector<PemFile>& fil
     const std::string why = system_text(errno);
     return std::unexpected(std::string(path).append(": ").append(why).append(take_back(files, placed)));
   }
-  for (const PemFile& file : files) {
-    if (const auto named = flush_name(file.path); !named) {
-      return std::unexpected(named.error() + take_back(files, files.size()));
-    }
-  }
-  return {};
+  return flush_names(files);
 }
 
 /// Empty if the request may write its certificate and key.

@@ -3,7 +3,7 @@
 
 import unittest
 
-from fault_sweep import ANY, FOR_GOOD, OUTAGE, SCENE_OF_SEED, SCENES, Fault, Sweep
+from fault_sweep import ANY, FOR_GOOD, OUTAGE, SCENE_OF_SEED, SCENES, Fault, Point, Sweep
 
 
 class FaultSweep(unittest.TestCase):
@@ -62,6 +62,21 @@ class FaultSweep(unittest.TestCase):
         calls = self.sweep.calls_of("restore")
         for call in (("write", "CURRENT.new"), ("fsync", "data")):
             self.check("restore", *call, calls[call], "ENOSPC")
+
+    def test_a_power_cut_does_not_bring_back_the_files_of_a_failed_certificate(self):
+        last = self.sweep.calls_of("certificate")["fsync", "tls"]
+        self.assertTrue(self.sweep.run("certificate", Fault("fsync", "tls", last, "EIO"), cuts_power=True).was_hit)
+
+    def test_a_certificate_is_not_taken_back_once_its_new_ca_is_durable_in_another_directory(self):
+        point = Point(self.sweep.folder, Fault("fsync", "tls", 1, "EIO"), cuts_power=False, dice=None)
+        for name in ("authority", "tls"):
+            (point.root / name).mkdir(parents=True)
+        point.mount()
+        prefixes = "--out", point.root / "tls/weir", "--ca-prefix", point.root / "authority/ca"
+        code, said = point.run_with_fault("certificate", "create", "localhost", *prefixes)
+        self.assertGreater(code, 0)
+        self.assertIn("the files were written, but a power cut may undo that", said)
+        self.assertEqual(len(list(point.root.glob("*/*"))), 4)
 
 
 if __name__ == "__main__":
