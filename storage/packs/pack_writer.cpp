@@ -51,6 +51,7 @@ PackWriter::Done PackWriter::add(const EventSpan& span) {
   WEIR_CHECK(version_ == PackVersion::spans && span.count <= kSpanEventsMax, span.count);
   check_order({.topic = span.topic, .offset = span.offset, .position = span.position, .time_ms = span.time_ms});
   if (is_full_before(span)) {
+    is_block_a_tail_ = continues_slice(span.topic);
     if (auto ended = end_event_block(); !ended) { return ended; }
   }
   const auto bound = timestamp_bound(span);
@@ -122,15 +123,18 @@ void PackWriter::check_order(const Event& next) const {
   WEIR_CHECK(topic == next.topic ? slice.precedes(next) : topic < next.topic, topic, next.offset);
 }
 
+bool PackWriter::continues_slice(std::string_view topic) const {
+  return !slices_.empty() && slices_.back().first == topic;
+}
+
 Slice& PackWriter::slice_of(std::string_view topic) {
-  if (slices_.empty() || slices_.back().first != topic) {
-    slices_.emplace_back(topic, Slice{.first_row = event_block_.row_count()});
-  }
+  if (!continues_slice(topic)) { slices_.emplace_back(topic, Slice{.first_row = event_block_.row_count()}); }
   return slices_.back().second;
 }
 
 bool PackWriter::is_full_before(const EventSpan& span) const {
   if (span.is_framed && span.frame.empty()) { return false; }
+  if (is_block_a_tail_ && !continues_slice(span.topic)) { return true; }
   const std::size_t id_bytes = event_ids_.block.size_with(0);
   return is_full_for(event_block_, text_bytes(span) + framed_bytes_ + id_bytes, kEventBlockBytes) ||
          id_bytes >= kEventIdBlockBytes;

@@ -90,6 +90,7 @@ class PackWriter {
   [[nodiscard]] std::expected<BlockHandle, Error> compress_and_append(const RawBlock& raw);
 
   void check_order(const Event& next) const;
+  [[nodiscard]] bool continues_slice(std::string_view topic) const;
   /// The slice that the topic's next event continues or begins.
   [[nodiscard]] Slice& slice_of(std::string_view topic);
   [[nodiscard]] bool is_full_before(const EventSpan& span) const;
@@ -121,6 +122,8 @@ class PackWriter {
   std::vector<std::pair<std::string, Slice>> slices_;
   std::vector<std::string_view> frames_;  ///< that are copied behind that block
   std::uint64_t framed_bytes_ = 0;        ///< of their bodies
+  /// That block began within a topic. It ends with it, so that a read of the next topic need not decompress it.
+  bool is_block_a_tail_ = false;
   bool have_events_ended_ = false;
 
   IdSection event_ids_{.section = {.kind = SectionKind::event_ids}};

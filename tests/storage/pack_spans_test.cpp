@@ -192,6 +192,27 @@ TEST(SpanPack, FramesAreCopiedAsTheyAreAndTheDigestDoesNotDependOnCompression) {
   for (const EventSpan& span : written.spans) { ASSERT_NE(at = file.find(span.frame, at), std::string::npos); }
 }
 
+TEST(SpanPack, SmallTopicsShareABlockButNotWithTheTailOfALargeOne) {
+  const std::string text = data_for(1, 1, kEventBlockBytes);
+  std::vector<Event> events;
+  for (std::uint64_t at = 0; at < 3; ++at) {
+    const std::string_view body = std::string_view(text).substr(at, kEventBlockBytes * 2 / 5);
+    events.push_back({.topic = "busy", .offset = Offset{at}, .position = Position{at}, .body = body});
+  }
+  events.push_back({.topic = "rare", .position = Position{3}, .body = "one"});
+  events.push_back({.topic = "seldom", .position = Position{4}, .body = "two"});
+  std::vector<EventSpan> spans;
+  for (const Event& event : events) { spans.push_back(span_of(event, nullptr)); }
+
+  const std::string file = span_pack_of(spans, {});
+  ASSERT_TRUE(open_and_check(file).has_value());
+  const Rows<Slice> slices = all_rows_of(open_pack(file)->directory().value());
+  ASSERT_EQ(slices.rows.size(), 4U);
+  EXPECT_EQ(slices.rows[2].topic, "rare");
+  EXPECT_LT(slices.rows[2].block.raw_size, 100U);
+  EXPECT_EQ(slices.rows[3].block, slices.rows[2].block);
+}
+
 TEST(SpanPack, AnEvictedFileKeepsTheIdsAndReadsFetchedEventsWithThem) {
   const RandomSpans written(test_seed());
   const std::string whole = span_pack_of(written.spans, written.loose_ids);

@@ -286,7 +286,7 @@ TEST(PackContent, OfACompactionIsThatOfEarlierReleases) {
 
 TEST(PackContent, OfAMergeOfVersion2IsThatOfEarlierReleases) {
   EXPECT_THAT(merge_of_mixed_rows(every_third_position(), PackVersion::rows, PackVersion::spans).facts.numbers(),
-              testing::ElementsAre(0x77c232f6772bb0abU, 5439244U, 8000U, 6U, 10745U, 1174U, 1700000000000U,
+              testing::ElementsAre(0x719129579816672bU, 5439244U, 8000U, 6U, 10745U, 1174U, 1700000000000U,
                                    1700000001713U, 3178U));
 }
 
@@ -312,7 +312,7 @@ TEST(PackContent, OfACutOfVersion2IsThatOfEarlierReleases) {
   const DecodedEntryPtr entry = decoded(publish_entry(1, requests));
   ASSERT_TRUE(add_entry_events(*entry, &row, ids, Grouping::spans, content));
   EXPECT_THAT(pack_with(content.encode(kMixedRow, storage::packs::kZstdLevel).value()).facts.numbers(),
-              testing::ElementsAre(0x579691c6cf429ae3U, 1860389U, 4000U, 2U, 3500U, 0U, 0U, 0U, 0U));
+              testing::ElementsAre(0x2390e1f0500df7f6U, 1860389U, 4000U, 2U, 3500U, 0U, 0U, 0U, 0U));
 }
 
 }  // namespace
