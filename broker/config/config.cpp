@@ -203,7 +203,7 @@ class Completion {
     follow("limits.connections", limits.connections_max,
            std::min<std::size_t>(connections_by_descriptors(), memory / 4 / kConnectionBytes));
     follow("limits.pending_bytes", node.pending.bytes_max,
-           part_of(memory, 16, 2 * wire::kBatchBytesMax, node.pending.bytes_max));
+           part_of(memory, 16, 2 * wire::kBatchBytesMax, PendingLimits{}.bytes_max));
     follow("limits.pending_requests", node.pending.requests_max,
            std::min<std::size_t>(node.pending.requests_max, memory / 16 / kPendingBytes));
     follow("limits.entry_cache_bytes", node.entry_cache_bytes, part_of(memory, 16, 0, node.entry_cache_bytes));
