@@ -110,6 +110,7 @@ cat "$folder/seen" "$folder/resumed"
 say "The Raft log: SET is a publish, DEDUP a claimed id; CONFIG founded the cluster, NOOP opens a leader's term"
 show raft log
 
+wait_for $ready_seconds 'the return of the killed broker' curl --fail "http://$server/readyz"
 say 'It goes on serving. In another terminal:'
 server=$(http_of_leader)
 cat <<END

@@ -77,6 +77,10 @@ class ExampleLog(unittest.TestCase):
                     output += line
                     if line.startswith("Ctrl-C ends it"):
                         break
+                killed = re.search(r"--from earliest --server (\S+):(\d+) &", output)
+                self.assertIsNotNone(killed, output)
+                # README's commands go to the first broker, which may be the one that was killed.
+                socket.create_connection((killed[1], int(killed[2]))).close()
                 # What a terminal does: the signal goes to the whole foreground group.
                 os.killpg(process.pid, signal.SIGINT)
                 output += process.communicate(timeout=30)[0]

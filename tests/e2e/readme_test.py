@@ -68,10 +68,7 @@ class Readme(unittest.TestCase):
     def test_what_readme_shows_beside_make_run_works_as_written(self):
         try:
             log = self.start_in_background(f"{ROOT}/docs/example_log.sh {BINARY}")  # the last step of `make run`
-            # The node behind port 7400 may be the one that the example killed.
-            self.wait_until(
-                lambda: "Ctrl-C ends it" in log.read_text() and ready(), lambda: f"make run serves:\n{log.read_text()}"
-            )
+            self.wait_until(lambda: "Ctrl-C ends it" in log.read_text(), lambda: f"make run serves:\n{log.read_text()}")
             outputs = self.run_all(README)
             self.check_the_subscriber()
         finally:
