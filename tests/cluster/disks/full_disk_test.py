@@ -157,7 +157,7 @@ class FullDisk(unittest.TestCase):
         # It stays up, serves what it has, and decides on no writes for others.
         behind = wait_until(full.status, 10, "it answers")["position"]
         self.assertLess(behind, self.stored)
-        last = full.client.get(f"/v1/events/{TOPIC}?from={behind - 1}&limit=1")
+        last = full.client.get(f"/v1/events/{TOPIC}?from={behind - 1}&limit=1&consistency=stale")
         self.assertEqual((last.status, last.json()["id"]), (200, f"id-{behind - 1}"), repr(last))
         self.assertEqual(self.publish(full), 507)
         disk.free()
