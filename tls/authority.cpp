@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
 #include <cstdint>
+#include <ctime>
 #include <ranges>
 #include <stdexcept>
 
@@ -151,7 +152,9 @@ std::expected<Authority, std::string> Authority::load(const KeyPair& texts) {
   const bool is_pair = X509_check_private_key(own, loaded.key_.get()) == 1;
   ERR_clear_error();
   if (!is_pair) { return std::unexpected("the key does not fit the certificate"); }
-  if (X509_cmp_current_time(X509_get0_notAfter(own)) <= 0) { return std::unexpected("the CA has expired"); }
+  if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), std::time(nullptr)) <= 0) {
+    return std::unexpected("the CA has expired");
+  }
   return loaded;
 }
 

@@ -188,8 +188,9 @@ void Stream::encrypt_as_client(const Context& context, const std::string& name) 
   Code not_an_address;
   const auto address = asio::ip::make_address(name, not_an_address);
   if (not_an_address) { SSL_set_tlsext_host_name(session, name.c_str()); }
+  X509_VERIFY_PARAM* checks = SSL_get0_param(session);
   const int is_expected =
-      not_an_address ? SSL_set1_host(session, name.c_str()) : expect_address(SSL_get0_param(session), address);
+      not_an_address ? X509_VERIFY_PARAM_set1_host(checks, name.c_str(), 0) : expect_address(checks, address);
   // Without a name to expect, any host's certificate would do.
   if (is_expected != 1) { throw std::bad_alloc(); }
 }

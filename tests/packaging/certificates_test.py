@@ -135,12 +135,14 @@ class Certificates(unittest.TestCase):
 
     def test_a_mistake_changes_nothing(self):
         self.shell("weir certificate create a; cp ca.pem keyless.pem; cp ca.pem mixed.pem; cp weir.key mixed.key")
+        self.shell("openssl x509 -in ca.pem -signkey ca.key -days 0 -out old.pem; cp ca.key old.key")
         before = self.files()
         for words, code, text in (
             ("a", 1, "exists already"),
             ("a --force --out ./ca", 1, "the files of the CA"),
             ("a --force --ca-prefix keyless", 1, "keyless.key: No such file"),
             ("a --force --ca-prefix mixed", 1, "does not fit"),
+            ("a --force --ca-prefix old", 1, "the CA has expired"),
             ("a --out new --ca-prefix weir", 1, "not that of a CA"),
             ("a --out missing/new --ca-prefix new", 1, "No such file"),
             ("a --force --days 0", 2, "--days"),
