@@ -202,6 +202,7 @@ TEST(SpanPack, SmallTopicsShareABlockButNotWithTheTailOfALargeOne) {
   events.push_back({.topic = "rare", .position = Position{3}, .body = "one"});
   events.push_back({.topic = "seldom", .position = Position{4}, .body = "two"});
   std::vector<EventSpan> spans;
+  spans.reserve(events.size());
   for (const Event& event : events) { spans.push_back(span_of(event, nullptr)); }
 
   const std::string file = span_pack_of(spans, {});
