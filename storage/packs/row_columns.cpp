@@ -272,7 +272,7 @@ void write_rows(ColumnWriter& events, ColumnWriter& ids, const EventSpan& span) 
   events.repeating_texts(of_event::kKey, span.key, rows);
   events.repeating_texts(of_event::kContentType, span.content_type, rows);
   events.repeating_texts(of_event::kHeaders, span.headers, rows);
-  events.distinct_texts(of_event::kBody, span.is_framed ? none : span.body, rows);
+  events.repeating_texts(of_event::kBody, span.is_framed ? none : span.body, rows);
   events.same_delta(of_event::kEntryOffset, span.entry_offset.value, rows);
   events.same_number(of_event::kHasIdRow, has_ids ? 1 : 0, rows);
   events.distinct_texts(of_event::kFramedBody, span.is_framed ? span.body : none, rows);

@@ -214,6 +214,19 @@ TEST(SpanPack, SmallTopicsShareABlockButNotWithTheTailOfALargeOne) {
   EXPECT_EQ(slices.rows[3].block, slices.rows[2].block);
 }
 
+TEST(SpanPack, ABodyThatRepeatsTakesNoRoomInItsBlock) {
+  const std::string bodies(3'000, 'x');
+  const std::array<std::uint32_t, 3> ends{1'000, 2'000, 3'000};
+  const EventSpan span{.topic = "a", .count = 3, .position = Position{1}, .body = {.bytes = bodies, .ends = ends}};
+  const std::string file = span_pack_of({span}, {});
+  const PackReader pack = open_pack(file).value();
+  const Rows<Slice> slices = all_rows_of(pack.directory().value());
+  EXPECT_LT(slices.rows.at(0).block.raw_size, 1'100U);
+  const Rows<Event> events = pack.events(slices.rows.at(0)).value();
+  ASSERT_EQ(events.rows.size(), 3U);
+  for (const Event& event : events.rows) { EXPECT_EQ(event.body, bodies.substr(0, 1'000)); }
+}
+
 TEST(SpanPack, AnEvictedFileKeepsTheIdsAndReadsFetchedEventsWithThem) {
   const RandomSpans written(test_seed());
   const std::string whole = span_pack_of(written.spans, written.loose_ids);

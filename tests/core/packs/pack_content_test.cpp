@@ -312,7 +312,7 @@ TEST(PackContent, OfACutOfVersion2IsThatOfEarlierReleases) {
   const DecodedEntryPtr entry = decoded(publish_entry(1, requests));
   ASSERT_TRUE(add_entry_events(*entry, &row, ids, Grouping::spans, content));
   EXPECT_THAT(pack_with(content.encode(kMixedRow, storage::packs::kZstdLevel).value()).facts.numbers(),
-              testing::ElementsAre(0x2390e1f0500df7f6U, 1860389U, 4000U, 2U, 3500U, 0U, 0U, 0U, 0U));
+              testing::ElementsAre(0x211827e37ad04af5U, 1860389U, 4000U, 2U, 3500U, 0U, 0U, 0U, 0U));
 }
 
 }  // namespace
