@@ -9,6 +9,7 @@ import urllib.request
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
@@ -45,6 +46,11 @@ class Servers:
             process.kill()
             process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def begin_anew(self) -> None:
+        self.__exit__()
+        self.processes.clear()
+        self.folder.mkdir()
 
     def start(self, name: str, command: Sequence[str | Path], env: Mapping[str, str] | None = None) -> None:
         log = self.folder / f"{name}.log"
@@ -87,6 +93,14 @@ class Nats(Peer):
         self.on_disk = MAJORITY if sync_interval == "always" else "no: flushed by a timer (2 minutes)"
 
     def start(self, servers: Servers) -> str:
+        """Servers that dial each other at the same moment may lose a route for good. So they start one after the other,
+        which makes that rare, and get a second try."""
+        with suppress(AssertionError):
+            return self.start_cluster(servers)
+        servers.begin_anew()
+        return self.start_cluster(servers)
+
+    def start_cluster(self, servers: Servers) -> str:
         ports = free_ports(2 * NODES)
         clients, routes = ports[:NODES], ports[NODES:]
         for number, (client, route) in enumerate(zip(clients, routes)):
@@ -103,6 +117,7 @@ class Nats(Peer):
             path = servers.folder / f"n{number}.conf"
             path.write_text(json.dumps(config))
             servers.start(f"n{number}", [nats_server(), "-c", path])
+            servers.wait_for(partial(accepts, client))
         stream = {
             "name": STREAM,
             "subjects": ["bench"],
