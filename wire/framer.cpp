@@ -28,24 +28,21 @@ void Framer::Closer::operator()(ZSTD_CCtx* context) const noexcept {
   ZSTD_freeCCtx(context);
 }
 
-bool Framer::resume(PublishView& request, std::size_t& budget) {
+PublishView Framer::framed(const PublishView& request) {
   WEIR_CHECK(!request.has_frames());
   const BodyColumn& bodies = request.columns().body;
-  if (bodies.plain_bytes() < frame_bytes_min_) { return true; }
+  if (bodies.plain_bytes() < frame_bytes_min_) { return request; }
   while (progress_.next < request.event_count()) {
-    if (budget == 0) { return false; }
     const std::uint32_t first = progress_.next;
     const std::uint32_t end = std::min(end_of_span(request), first + kBodyFrameEventsMax);
     const std::size_t bytes = bodies.begin(end) - bodies.begin(first);
     // The topics that begin with `$` hold envelopes, which apply has to open.
-    const bool pays = bytes >= frame_bytes_min_ && !request.topic(first).starts_with('$');
-    if (pays) { add_frame(request, first, end); }
-    budget -= std::min(budget, (pays ? bytes : 0) + (end - first));
+    if (bytes >= frame_bytes_min_ && !request.topic(first).starts_with('$')) { add_frame(request, first, end); }
     progress_.next = end;
   }
-  if (auto framed = finish(request)) { request = *std::move(framed); }
+  PublishView result = finish(request).value_or(request);
   progress_ = {};
-  return true;
+  return result;
 }
 
 std::uint32_t Framer::end_of_span(const PublishView& request) {

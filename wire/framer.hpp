@@ -27,10 +27,9 @@ class Framer {
   /// Requires 0 < `frame_bytes_min` <= kBodyFrameBytesMin.
   explicit Framer(std::size_t frame_bytes_min = kBodyFrameBytesMin) : frame_bytes_min_(frame_bytes_min) {}
 
-  /// Replaces the request by one with frames and digests, or leaves it if that gains nothing or would be too large.
-  /// The plain bytes that it works through are taken from `budget`. False: that is used up, and the next call must be
-  /// for the same request. Requires a request without frames.
-  [[nodiscard]] bool resume(PublishView& request, std::size_t& budget);
+  /// The request with frames and digests, or as it is if that gains nothing or would be too large. Requires a request
+  /// without frames.
+  [[nodiscard]] PublishView framed(const PublishView& request);
 
  private:
   struct Closer {

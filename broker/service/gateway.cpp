@@ -16,8 +16,9 @@ Gateway::Gateway(asio::any_io_executor core, Node& node, const TurnTimes* turns,
       turns_(turns),
       after_turn_(after_turn ? std::move(after_turn) : in_next_turn(core_)) {}
 
-std::shared_ptr<PublishLane> Gateway::lane(asio::any_io_executor net) {
-  return std::make_shared<PublishLane>(std::move(net), core_, node_, consensus_, after_turn_, wants_frames_);
+std::shared_ptr<PublishLane> Gateway::lane(asio::any_io_executor net, asio::any_io_executor workers) {
+  return std::make_shared<PublishLane>(std::move(net), std::move(workers), core_, node_, consensus_, after_turn_,
+                                       wants_frames_);
 }
 
 void Gateway::read(std::shared_ptr<const Selector> selector, ReadState from, ReadLimits limits,

@@ -32,7 +32,8 @@ class Gateway {
   Gateway(boost::asio::any_io_executor core, Node& node, const TurnTimes* turns = nullptr, AfterTurn after_turn = {});
 
   /// The lane for the writes of one net thread. There is no other way to Node::write.
-  [[nodiscard]] std::shared_ptr<PublishLane> lane(boost::asio::any_io_executor net);
+  [[nodiscard]] std::shared_ptr<PublishLane> lane(boost::asio::any_io_executor net,
+                                                  boost::asio::any_io_executor workers);
   /// All lanes follow Backpressure::wants_frames from now on.
   void set_backpressure(const Backpressure& backpressure) { wants_frames_ = backpressure.wants_frames; }
   /// Where the lanes of live subscribers hand over: behind the responses of the same turn.

@@ -16,6 +16,7 @@
 
 #include "broker/service/gateway.hpp"
 #include "tests/support/core/node_fixture.hpp"
+#include "wire/framer.hpp"
 
 namespace weir::broker {
 namespace {
@@ -23,6 +24,8 @@ namespace {
 using test::NodeFixture;
 using testing::ElementsAre;
 using testing::IsEmpty;
+
+constexpr std::uint64_t kConnection = 1;
 
 /// A node that leads alone. One thread plays both parts; nothing runs but in run().
 class HandOver : public testing::Test {
@@ -56,10 +59,11 @@ class HandOver : public testing::Test {
 class PublishLanes : public HandOver {
  protected:
   void publish(const std::string& id) {
-    lane->write(*to_write_request(test::bytes_of({.events = {{.id = id}}})), {.timeout_ms = 1'000},
+    lane->write(kConnection, *to_write_request(test::bytes_of({.events = {{.id = id}}})), {.timeout_ms = 1'000},
                 [this](const wire::Outcome& outcome) { outcomes.push_back(test::text_of(outcome)); });
   }
-  std::shared_ptr<PublishLane> lane = gateway->lane(context.get_executor());
+  boost::asio::io_context workers{1};
+  std::shared_ptr<PublishLane> lane = gateway->lane(context.get_executor(), workers.get_executor());
   std::vector<std::string> outcomes;
 };
 
@@ -76,29 +80,102 @@ TEST_F(PublishLanes, WhatIsReadyTogetherSharesAnEntry) {
   EXPECT_THAT(outcomes.back(), "3@4");
 }
 
-TEST_F(PublishLanes, ALargeBatchIsFramedInSeveralTurnsAndKeepsItsPlace) {
-  constexpr std::size_t kBodyBytes = 300'000;
-  const auto publish_large = [this] {
-    const test::Event large{.body = std::string(kBodyBytes, 'x')};
-    lane->write(test::view_of({.events = {large, large, large}}), {.timeout_ms = 1'000},
-                [this](const wire::Outcome& outcome) { outcomes.push_back(test::text_of(outcome)); });
+/// Packing is behind. The workers run only in work().
+class FramedWrites : public PublishLanes {
+ protected:
+  static constexpr std::size_t kBatchBytes = FramingQueue::kJobBytesMax / 4;
+
+  FramedWrites() { gateway->set_backpressure({.wants_frames = true}); }
+  void write(std::uint64_t connection, const std::string& name, std::size_t body_bytes = 1) {
+    lane->write(
+        connection, test::view_of({.events = {{.body = std::string(body_bytes, 'x')}}}), {.timeout_ms = 1'000},
+        [this, name](const wire::Outcome& outcome) { outcomes.push_back(name + " " + test::text_of(outcome)); });
+  }
+  /// Returns how many jobs there were.
+  std::size_t work() {
+    workers.restart();
+    const std::size_t jobs = workers.poll();
+    run();
+    return jobs;
+  }
+  [[nodiscard]] std::uint64_t framed_bytes() const { return alone.node->counters().disk.framed_bytes; }
+};
+
+TEST_F(FramedWrites, ASmallOneWaitsOnlyForTheBatchesOfItsOwnConnection) {
+  write(1, "before");
+  write(1, "batch", kBatchBytes);
+  write(1, "behind");
+  write(2, "modest");
+  run();
+  EXPECT_THAT(outcomes, ElementsAre("before 0@1", "modest 1@2"));
+  EXPECT_EQ(framed_bytes(), 0U);
+  EXPECT_EQ(work(), 1U);
+  EXPECT_THAT(outcomes, ElementsAre("before 0@1", "modest 1@2", "batch 2@3", "behind 3@4"));
+  EXPECT_EQ(framed_bytes(), kBatchBytes);
+}
+
+TEST_F(FramedWrites, ConnectionsTakeTurnsAtABoundedNumberOfJobs) {
+  for (const char* name : {"a", "b", "c", "d", "e", "f", "g"}) { write(2, name, kBatchBytes); }
+  for (const char* name : {"X", "Y"}) { write(1, name, kBatchBytes); }
+  EXPECT_EQ(work(), 4U);
+  EXPECT_EQ(work(), 4U);
+  EXPECT_EQ(work(), 1U);
+  EXPECT_THAT(outcomes, ElementsAre("a 0@1", "b 1@2", "c 2@3", "d 3@4", "e 4@5", "X 5@6", "f 6@7", "Y 7@8", "g 8@9"));
+  EXPECT_EQ(framed_bytes(), 9 * kBatchBytes);
+}
+
+TEST_F(FramedWrites, OnlyTheJobsThatHaveStartedAreDoneOncePackingHasCaughtUp) {
+  write(1, "started", FramingQueue::kJobBytesMax);
+  write(1, "waits", kBatchBytes);
+  gateway->set_backpressure({});
+  write(1, "later", kBatchBytes);
+  run();
+  EXPECT_THAT(outcomes, IsEmpty());
+  EXPECT_EQ(work(), 1U);
+  write(1, "last", kBatchBytes);
+  EXPECT_EQ(work(), 0U);
+  EXPECT_THAT(outcomes, ElementsAre("started 0@1", "waits 1@2", "later 2@3", "last 3@4"));
+  EXPECT_EQ(framed_bytes(), FramingQueue::kJobBytesMax);
+}
+
+TEST_F(FramedWrites, ThoseThatWaitEndWithTheirNetThread) {
+  auto net = std::make_unique<boost::asio::io_context>(1);
+  lane = gateway->lane(net->get_executor(), workers.get_executor());
+  const auto connection = std::make_shared<int>();
+  lane->write(kConnection, test::view_of({.events = {{.body = std::string(kBatchBytes, 'x')}}}), {},
+              [connection](const wire::Outcome& /*never*/) {});
+  const std::weak_ptr<PublishLane> weak = std::exchange(lane, nullptr);
+  EXPECT_EQ(work(), 1U);
+  EXPECT_EQ(connection.use_count(), 2) << "a worker destroys nothing of a connection";
+  net.reset();
+  EXPECT_TRUE(weak.expired());
+  EXPECT_EQ(connection.use_count(), 1);
+}
+
+TEST(FramingQueues, KeepTheOrderOfJobsThatFinishInAnother) {
+  FramingQueue queue;
+  for (const char* id : {"a", "b", "c"}) {
+    const test::Request batch{.events = {{.id = id, .body = std::string(wire::kBodyFrameBytesMin, 'x')}}};
+    queue.push(kConnection, {.request = test::view_of(batch), .options = {}, .done = nullptr, .pipeline = nullptr});
+  }
+  const auto ready_ids = [&queue] {
+    std::string ids;
+    while (const auto write = queue.pop_ready()) {
+      ids += std::get<wire::PublishView>(write->request).columns().id.at(0);
+    }
+    return ids;
   };
-  gateway->set_backpressure({.wants_frames = true});
-  publish("a");
-  publish_large();
-  context.restart();
-  context.poll_one();
-  gateway->set_backpressure({});  // what has begun is finished
-  publish("b");
-  context.poll_one();
-  alone.settle();
-  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 0U);
-  run();
-  EXPECT_THAT(outcomes, ElementsAre("0@1", "1@2 2@3 3@4", "4@5"));
-  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 3 * kBodyBytes);
-  publish_large();
-  run();
-  EXPECT_EQ(alone.node->counters().disk.framed_bytes, 3 * kBodyBytes);
+  const FramingQueue::Job a = queue.start_job(true).value();
+  const FramingQueue::Job b = queue.start_job(true).value();
+  const FramingQueue::Job c = queue.start_job(true).value();
+  queue.finish(c);
+  EXPECT_EQ(ready_ids(), "");
+  queue.finish(a);
+  EXPECT_EQ(ready_ids(), "a");
+  EXPECT_TRUE(queue.holds(kConnection));
+  queue.finish(b);
+  EXPECT_EQ(ready_ids(), "bc");
+  EXPECT_FALSE(queue.holds(kConnection));
 }
 
 /// A connection that pipelines: each turn of the net thread reads one request.
@@ -134,7 +211,7 @@ TEST_F(PipelinedWrites, AreHandedOverWhileMoreKeepComing) {
 TEST_F(PublishLanes, AnswersLeaveAtTheEndOfTheCoresTurn) {
   TurnEnd end;
   Gateway with_end(context.get_executor(), *alone.node, nullptr, end.for_answers());
-  lane = with_end.lane(context.get_executor());
+  lane = with_end.lane(context.get_executor(), workers.get_executor());
   publish("a");
   publish("b");
   run();
@@ -145,7 +222,7 @@ TEST_F(PublishLanes, AnswersLeaveAtTheEndOfTheCoresTurn) {
 }
 
 TEST_F(PublishLanes, WhoeverIsAnsweredCanWaitForTheAnswersThatCameAlong) {
-  lane->write(*to_write_request(test::bytes_of({.events = {{.id = "a"}}})), {.timeout_ms = 1'000},
+  lane->write(kConnection, *to_write_request(test::bytes_of({.events = {{.id = "a"}}})), {.timeout_ms = 1'000},
               [this](const wire::Outcome& outcome) {
                 EXPECT_TRUE(lane->hands_out());
                 lane->after_answers([this] { outcomes.emplace_back("the end"); });
@@ -169,7 +246,8 @@ TEST_F(PublishLanes, RefusalsComeBackTheSameWay) {
 class PacedAnswers : public PublishLanes {
  protected:
   void publish(const std::string& id, PublishLane::Done then) {
-    lane->write(*to_write_request(test::bytes_of({.events = {{.id = id}}})), {.timeout_ms = 1'000}, std::move(then));
+    lane->write(kConnection, *to_write_request(test::bytes_of({.events = {{.id = id}}})), {.timeout_ms = 1'000},
+                std::move(then));
   }
   /// Takes longer than one turn may give out answers.
   static void spend_a_turn() {

@@ -67,16 +67,12 @@ TEST(Framer, LeavesARequestWithoutSuchSpansAsItIs) {
   EXPECT_EQ(in_frames(plain, kBodyFrameBytesMin).bytes().data(), plain.bytes().data());
 }
 
-TEST(Framer, DividesALongSpanAndWorksWithinItsBudget) {
+TEST(Framer, DividesALongSpan) {
   Request request;
   add_span(request, "a", 500, 1000);
   add_span(request, "b", std::size_t{2} * kBodyFrameEventsMax, 4);
-  PublishView entry = viewed(built(request));
-  Framer framer;
-  std::size_t calls = 1;
-  for (std::size_t budget = 1; !framer.resume(entry, budget); budget = 1) { ++calls; }
+  const PublishView entry = Framer().framed(viewed(built(request)));
   const BodyColumn& column = entry.columns().body;
-  EXPECT_EQ(calls, column.frame_count());
   EXPECT_EQ(column.framed_bytes(), column.plain_bytes());
   for (std::uint32_t number = 0; number < column.frame_count(); ++number) {
     EXPECT_LE(column.frame(number).plain_bytes, kBodyFrameBytesMax);

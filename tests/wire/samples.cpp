@@ -260,10 +260,8 @@ PublishView viewed(raft::Bytes data) {
   return *view;
 }
 
-PublishView in_frames(PublishView request, std::size_t frame_bytes_min) {
-  std::size_t budget = SIZE_MAX;
-  if (!Framer(frame_bytes_min).resume(request, budget)) { throw std::runtime_error("framing did not finish"); }
-  return request;
+PublishView in_frames(const PublishView& request, std::size_t frame_bytes_min) {
+  return Framer(frame_bytes_min).framed(request);
 }
 
 std::vector<Request> copy_of(const PublishView& view) {

@@ -71,7 +71,7 @@ struct Request {
 [[nodiscard]] raft::Bytes built(const Request& request);
 [[nodiscard]] PublishView viewed(raft::Bytes data);
 /// The same request with a frame for each span of at least this size.
-[[nodiscard]] PublishView in_frames(PublishView request, std::size_t frame_bytes_min);
+[[nodiscard]] PublishView in_frames(const PublishView& request, std::size_t frame_bytes_min);
 /// Everything the view shows, request by request. Reads all bytes that an applying node would read.
 [[nodiscard]] std::vector<Request> copy_of(const PublishView& view);
 

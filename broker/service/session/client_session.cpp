@@ -159,13 +159,14 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
 }
 
 void ClientSession::write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done) {
-  thread_->lane().write(std::move(change), options, std::move(done));
+  thread_->lane().write(origin_.number, std::move(change), options, std::move(done));
 }
 
 bool ClientSession::merges(const wire::EventView& event) {
   if (!merger_ && in_flight_ >= EventMerger::kInFlightMin) {
-    auto to_lane = [thread = thread_](WriteRequest request, WriteOptions options, PublishLane::Done done) {
-      thread->lane().write(std::move(request), options, std::move(done));
+    auto to_lane = [thread = thread_, connection = origin_.number](WriteRequest request, WriteOptions options,
+                                                                   PublishLane::Done done) {
+      thread->lane().write(connection, std::move(request), options, std::move(done));
     };
     merger_ = std::make_shared<EventMerger>(thread_->executor(), std::move(to_lane));
   }
@@ -248,11 +249,11 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events != nullptr && events->has_producers()) {
     if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }
-    thread_->lane().write(std::move(request), options, std::move(counted), pipeline_);
+    thread_->lane().write(origin_.number, std::move(request), options, std::move(counted), pipeline_);
   } else if (merger_) {
     merger_->write(std::move(request), options, std::move(counted));
   } else {
-    thread_->lane().write(std::move(request), options, std::move(counted));
+    thread_->lane().write(origin_.number, std::move(request), options, std::move(counted));
   }
 }
 

@@ -76,7 +76,7 @@ NetThread::NetThread(std::size_t number, asio::io_context& net, std::shared_ptr<
       net_(net),
       server_(std::move(server)),
       limits_(server_->config.limits),
-      lane_(gateway().lane(net.get_executor())),
+      lane_(gateway().lane(net.get_executor(), server_->offload.get_executor())),
       live_(std::make_shared<LiveLane>(net.get_executor(), gateway().after_turn(), live_bytes_max(limits_))),
       turns_(std::make_shared<ReadTurns>(net.get_executor())),
       credentials_(server_->config.admin, server_->config.jwt),

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "broker/core/features/kafka/kafka.hpp"
+#include "broker/runtime/hop.hpp"
+#include "wire/framer.hpp"
 
 namespace weir::broker {
 namespace asio = boost::asio;
@@ -19,12 +21,43 @@ constexpr std::chrono::milliseconds kTurnTime{4};
 /// Beyond these, waking the core costs little beside the requests themselves, and it should begin with them.
 constexpr std::size_t kGatheredMax = 32;
 constexpr std::size_t kGatheredBytesMax = std::size_t{8} << 10U;
-/// So much is compressed and compared in one turn, which takes about a millisecond.
-constexpr std::size_t kFramedBytesPerTurn = std::size_t{256} << 10U;
 
 }  // namespace
 
-void PublishLane::write(WriteRequest request, WriteOptions options, Done done, SharedPipeline pipeline) {
+void PublishLane::write(std::uint64_t connection, WriteRequest request, WriteOptions options, Done done,
+                        SharedPipeline pipeline) {
+  LaneWrite write{
+      .request = std::move(request), .options = options, .done = std::move(done), .pipeline = std::move(pipeline)};
+  auto queue = unframed_.lock();
+  const bool waits = (queue && queue->holds(connection)) || (wants_frames_ && FramingQueue::is_batch(write.request));
+  if (!waits) {
+    add_ready(std::move(write));
+    return;
+  }
+  if (!queue) { unframed_ = queue = std::make_shared<FramingQueue>(); }
+  queue->push(connection, std::move(write));
+  advance(queue);
+}
+
+void PublishLane::advance(const std::shared_ptr<FramingQueue>& queue) {
+  while (auto job = queue->start_job(wants_frames_)) { compress(*std::move(job), queue); }
+  while (auto write = queue->pop_ready()) { add_ready(*std::move(write)); }
+}
+
+// The worker keeps neither lane nor queue: what they own may only be destroyed on the net thread.
+void PublishLane::compress(FramingQueue::Job job, std::shared_ptr<FramingQueue> queue) {
+  auto finish = [self = shared_from_this(), queue = std::move(queue)](FramingQueue::Job finished) {
+    queue->finish(std::move(finished));
+    self->advance(queue);
+  };
+  asio::post(workers_, [job = std::move(job), reply = reply_on(net_, std::move(finish))]() mutable {
+    thread_local wire::Framer framer;
+    job.events = framer.framed(job.events);
+    reply(std::move(job));
+  });
+}
+
+void PublishLane::add_ready(LaneWrite write) {
   auto requests = requests_.lock();
   if (!requests) {
     requests = std::make_shared<Requests>();
@@ -32,7 +65,7 @@ void PublishLane::write(WriteRequest request, WriteOptions options, Done done, S
     requests_ = requests;
     gather(requests, 0);
   }
-  requests->push_back({std::move(request), options, std::move(done), std::move(pipeline)});
+  requests->push_back(std::move(write));
 }
 
 // A connection that pipelines brings one request per turn, so the first turn alone would hand them over one by one.
@@ -42,43 +75,16 @@ void PublishLane::gather(std::shared_ptr<Requests> requests, std::size_t seen_co
       self->gather(std::move(requests), count);
       return;
     }
-    self->hand_over(std::move(requests));
+    self->requests_.reset();
+    self->last_gathered_ = std::min(requests->size(), 2 * kGatheredMax);
+    asio::post(self->core_, [self, ready = std::move(*requests)]() mutable { self->take(std::move(ready)); });
   });
-}
-
-void PublishLane::hand_over(std::shared_ptr<Requests> requests) {
-  const std::size_t count = is_framing_ || wants_frames_ ? frame_some(*requests) : requests->size();
-  Requests ready;
-  if (count == requests->size()) {
-    requests_.reset();
-    last_gathered_ = std::min(count, 2 * kGatheredMax);
-    ready = std::move(*requests);
-  } else {
-    const auto rest = requests->begin() + static_cast<std::ptrdiff_t>(count);
-    ready.assign(std::move_iterator(requests->begin()), std::move_iterator(rest));
-    requests->erase(requests->begin(), rest);
-    asio::post(net_, [self = shared_from_this(), requests = std::move(requests)]() mutable {
-      self->hand_over(std::move(requests));
-    });
-  }
-  if (ready.empty()) { return; }
-  asio::post(core_, [self = shared_from_this(), ready = std::move(ready)]() mutable { self->take(std::move(ready)); });
-}
-
-std::size_t PublishLane::frame_some(Requests& requests) {
-  std::size_t budget = kFramedBytesPerTurn;
-  for (std::size_t count = 0; count < requests.size(); ++count) {
-    auto* const events = std::get_if<wire::PublishView>(&requests[count].request);
-    is_framing_ = events != nullptr && !framer_.resume(*events, budget);
-    if (is_framing_) { return count; }
-  }
-  return requests.size();
 }
 
 bool PublishLane::has_room(const Requests& requests) {
   if (requests.size() >= kGatheredMax) { return false; }
   std::size_t bytes = 0;
-  for (const Request& each : requests) {
+  for (const LaneWrite& each : requests) {
     if (const auto* events = std::get_if<wire::PublishView>(&each.request)) { bytes += events->bytes().size(); }
   }
   return bytes < kGatheredBytesMax;

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "broker/core/history/shelf/local_state.hpp"
-#include "raft/check.hpp"
 #include "tests/sim/sim_node.hpp"
 #include "wire/framer.hpp"
 #include "wire/publish_columns.hpp"
@@ -13,11 +12,8 @@
 namespace weir::sim {
 namespace {
 
-[[nodiscard]] wire::PublishView with_frames(wire::PublishView request, std::size_t frame_bytes_min) {
-  std::size_t budget = SIZE_MAX;
-  const bool is_done = wire::Framer(frame_bytes_min).resume(request, budget);
-  WEIR_CHECK(is_done);
-  return request;
+[[nodiscard]] wire::PublishView with_frames(const wire::PublishView& request, std::size_t frame_bytes_min) {
+  return wire::Framer(frame_bytes_min).framed(request);
 }
 
 [[nodiscard]] wire::PublishView written_from(const wire::PublishColumns& columns) {

@@ -45,11 +45,7 @@ raft::Bytes bytes_of(const Request& request) {
 wire::PublishView view_of(const Request& request) {
   auto view = wire::PublishView::verify(bytes_of(request));
   if (!view) { throw std::runtime_error(view.error().text); }
-  std::size_t budget = SIZE_MAX;
-  if (request.is_framed && !wire::Framer(1).resume(*view, budget)) {
-    throw std::runtime_error("framing is unfinished");
-  }
-  return *view;
+  return request.is_framed ? wire::Framer(1).framed(*view) : *view;
 }
 
 raft::Bytes merged(const std::vector<Request>& requests, std::uint64_t time_ms) {
