@@ -18,7 +18,7 @@ SWEEP_SEEDS ?= 1-1000
 S3_SERVERS ?= garage seaweedfs
 # make upgrade: the release to upgrade from. WEIR_RELEASED_BINARY names a binary in its place, also for `make test`,
 # or several, with colons between them and the newest last.
-RELEASE ?= a34a051
+RELEASE ?= 21bedf2
 ifdef WEIR_RELEASED_BINARY
 export override WEIR_RELEASED_BINARY := $(subst $(empty) $(empty),:,$(abspath $(subst :, ,$(WEIR_RELEASED_BINARY))))
 endif

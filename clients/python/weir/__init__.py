@@ -36,7 +36,7 @@ from weir.removal import RemovedEvents
 from weir.rows import Change
 from weir.transport import Answer
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Answer",
