@@ -41,8 +41,6 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ copies small structs in one load right after it has written them field by field. The processor stalls on that.
   target_compile_options(weir_options INTERFACE -fno-tree-slp-vectorize)
-  # With code hoisting, g++ 12 confuses the value and the error of a std::expected, and frees a string that was moved.
-  target_compile_options(weir_options INTERFACE -fno-code-hoisting)
 endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT WEIR_SANITIZE)
   # Debian's hardening flags. _FORTIFY_SOURCE needs optimisation, and some compilers define it already.

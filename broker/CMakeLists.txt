@@ -48,7 +48,7 @@ foreach(schema client entry)
 endforeach()
 target_include_directories(weir_broker PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # Asio's coroutine frames have their own operators new and delete, which g++ 12 takes for mismatched ones at -O2.
+  # Asio's coroutine frames have their own operators new and delete, which g++ takes for mismatched ones.
   target_compile_options(weir_broker PRIVATE -Wno-mismatched-new-delete)
 endif()
 target_link_libraries(weir_broker PUBLIC weir_core weir_values weir_compression weir_version weir_tls weir_asio
