@@ -83,13 +83,17 @@ enum class Level : std::uint16_t {
   declarations = 9,        ///< groups and tokens are declared again and changed, and no declaration seeks
   selected_removals = 9,   ///< a removal takes the filters of a read, and reaches weir's own copies
   retractions = 9,         ///< streams can follow removals
+  saved_state_14 = 10,     ///< the saved state has version 14
+  whole_usage = 10,        ///< quotas count ids, keys and all headers
+  tenant_plans = 10,       ///< a quota for one tenant replaces the one for each tenant
+  gaps_by_parent = 10,     ///< forgotten topics are recorded by their parent
 };
 
 /// The lowest level at which a node serves, proposes and saves checkpoints. Below it, a node only replays the log, by
 /// the rules of each entry's own level. Every peer must know it.
-inline constexpr Level kLevelServed = Level::guarded_rows;
+inline constexpr Level kLevelServed = Level::saved_state_13;
 /// The highest level that this build knows.
-inline constexpr Level kLevelKnown = Level::guarded_omissions;
+inline constexpr Level kLevelKnown = Level::saved_state_14;
 
 [[nodiscard]] inline std::string to_string(Level level) {
   return std::to_string(static_cast<unsigned>(level));
