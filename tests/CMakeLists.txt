@@ -5,20 +5,21 @@ if(WEIR_SANITIZE)
 endif()
 
 # GoogleTest's headers are read once, for all tests. That takes the same options as the tests have.
+set(test_headers <gmock/gmock.h> <gtest/gtest.h> <algorithm> <chrono> <deque> <expected> <filesystem> <fstream> <random>
+                 <ranges> <thread>)
 if(NOT WEIR_SANITIZE)
   file(CONFIGURE OUTPUT test_headers.cpp CONTENT "")
   add_library(weir_test_headers OBJECT ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cpp)
   target_link_libraries(weir_test_headers PRIVATE weir_options GTest::gmock)
-  target_precompile_headers(weir_test_headers PRIVATE <gmock/gmock.h> <gtest/gtest.h> <algorithm> <chrono> <deque>
-                            <expected> <filesystem> <fstream> <random> <ranges> <thread>)
+  target_precompile_headers(weir_test_headers PRIVATE ${test_headers})
   # Compiling most tests takes far longer than running them. What they test is compiled as it is released.
   target_compile_options(weir_test_headers PUBLIC $<$<CONFIG:RelWithDebInfo>:-Og> $<$<CONFIG:RelWithDebInfo>:-g0>)
 endif()
 
-# weir_test(NAME LIBS target... [TIMEOUT seconds] [COST seconds]): one GoogleTest binary from the sources of this folder's
-# *_test.cpp. Tests with a higher COST start earlier.
+# weir_test(NAME LIBS target... [HEADERS <header>...] [TIMEOUT seconds] [COST seconds]): one GoogleTest binary from the
+# sources of this folder's *_test.cpp. HEADERS are precompiled with GoogleTest's. Tests with a higher COST start earlier.
 function(weir_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT;COST" "LIBS;SOURCES" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT;COST" "LIBS;SOURCES;HEADERS" ${ARGN})
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 120)
   endif()
@@ -32,7 +33,11 @@ function(weir_test name)
   endif()
   if(NOT WEIR_SANITIZE)
     target_link_libraries(${name} PRIVATE weir_test_headers)
-    target_precompile_headers(${name} REUSE_FROM weir_test_headers)
+    if(ARG_HEADERS)
+      target_precompile_headers(${name} PRIVATE ${test_headers} ${ARG_HEADERS})
+    else()
+      target_precompile_headers(${name} REUSE_FROM weir_test_headers)
+    endif()
   else()
     # As in the top CMakeLists.txt: optimising it would take longer than running it.
     target_compile_options(${name} PRIVATE -O0)

@@ -14,7 +14,7 @@ add_custom_command(
   WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
   VERBATIM)
 list(APPEND sources ${woven})
-weir_test(broker_test SOURCES ${sources} LIBS weir_broker weir_client weir_tls)
+weir_test(broker_test SOURCES ${sources} LIBS weir_broker weir_client weir_tls HEADERS <tests/broker/http_fixture.hpp>)
 
 file(GLOB s3_sources CONFIGURE_DEPENDS s3/*.cpp)
 weir_test(s3_test SOURCES ${s3_sources} LIBS weir_broker)
