@@ -30,6 +30,12 @@ Raft::Raft(Config config, Recovered recovered)
   WEIR_CHECK(commit_index_.next() >= log_.first_index() && commit_index_ <= log_.last_index(), commit_index_,
              log_.first_index(), log_.last_index());
   restart_election_timer();
+  // A new cluster has no leader whose heartbeats a long timeout would wait for. If it has, a pre-vote does no harm.
+  constexpr std::uint32_t kUsualHeartbeats = 3;
+  const std::uint32_t usual_ticks_min = kUsualHeartbeats * config_.heartbeat_ticks;
+  if (log_.last_index() == Index{1} && config_.election_ticks_min > usual_ticks_min) {
+    election_timeout_ = election_timeout_ * usual_ticks_min / config_.election_ticks_min;
+  }
 }
 
 Raft::~Raft() = default;

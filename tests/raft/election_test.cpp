@@ -26,6 +26,18 @@ TEST(Start, OnlyTheOnlyVoterStandsWithItsFirstTick) {
   EXPECT_EQ(one_of_two.raft.role(), Role::follower);
 }
 
+TEST(Start, OnlyANewClusterStandsBeforeALongTimeout) {
+  Config patient;
+  patient.election_ticks_min = 100;
+  patient.election_ticks_max = 200;
+  Solo founder({.log = {1}, .config = patient});
+  founder.tick(Config{}.election_ticks_max);
+  EXPECT_EQ(founder.raft.role(), Role::pre_candidate);
+  Solo restarted({.log = {1, 1}, .config = patient});
+  restarted.tick(patient.election_ticks_min - 1);
+  EXPECT_EQ(restarted.raft.role(), Role::follower);
+}
+
 TEST(PreVote, RaisesNoTermAndRecordsNoVote) {
   Solo node({.log = {1}});
   const Output output = node.time_out();
