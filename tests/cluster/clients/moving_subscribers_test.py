@@ -26,7 +26,7 @@ from releases import released
 
 IS_THOROUGH = os.environ.get("WEIR_LIMPING") == "all"
 FLOWS_WITHIN_S, NO_QUORUM_S = (15, 60) if IS_THOROUGH else (60, 15)
-RELEASE = "a34a051"
+RELEASE = "21bedf2"
 PAGE = """<script>
   const heard = [], source = new EventSource(`http://${location.hash.slice(1)}/v1/events/t?from=earliest`);
   source.onmessage = ({data}) => heard.push(JSON.parse(data).id);

@@ -5,9 +5,9 @@
     released_levels_test.py --store level N   prints testdata/level_N.tar.xz.b64: a directory and a backup
     released_levels_test.py --store bucket N  prints testdata/bucket_N.tar.xz.b64: a directory and its bucket
 
-$WEIR_RELEASED_BINARY makes them: 4afec5e for level 5 (saved state 9), abd742a for 6 (10), afda9e1 for 7 (11) and
-a34a051 for 8 (12). Only level_5 is of abd742a, which held that level. 4afec5e sends no Content-MD5, so the
-stand-in must not ask for one while bucket_5 is made.
+$WEIR_RELEASED_BINARY makes them: 4afec5e for level 5 (saved state 9), abd742a for 6 (10), afda9e1 for 7 (11),
+a34a051 for 8 (12) and 21bedf2 for 9 (13). Only level_5 is of abd742a, which held that level. 4afec5e sends no
+Content-MD5, so the stand-in must not ask for one while bucket_5 is made.
 
 Everything is stored twice: under `packed/` in packs and a checkpoint, and under `logged/` only in the log behind them.
 """
@@ -27,7 +27,7 @@ from api_case import ApiCase
 from cluster import Cluster, binary, wait_until
 from confluent_kafka import Producer
 from evicting import wait_until_evicted, wait_until_safe
-from packing import PACK_SOON, wait_until_packed
+from packing import PACK_SOON, obstruct_packing, wait_until_packed
 from released_content import content_of
 from releases import highest_level, released
 from s3_stand_in import StandIn
@@ -36,6 +36,8 @@ from transacting import client_settings, open_transaction, stage, with_kafka
 PARTS = ("packed", "logged")
 TOPICS = ("orders", "paid", "prices", "answer", "tenants/acme", "sharded")
 EVICT_AT_ONCE = ["--bucket-keep-local", "0s", "--bucket-tail-every", "200ms"]
+
+FRAMED = "weir_log_framed_bytes_total"
 
 
 def within(old, new):
@@ -47,9 +49,32 @@ def within(old, new):
     return new
 
 
-class Level8(ApiCase):
+class Level9(ApiCase):
     maxDiff = None
-    level = 8
+    level = 9
+
+    @property
+    def topics(self):
+        return (*TOPICS, "framed") if self.level >= 9 else TOPICS
+
+    def publish_framed(self, part):
+        events = [{"id": f"f-{n}", "key": f"k{n % 5}", "data": f"{n} of " + "many " * 40} for n in range(100)]
+        return self.broker.client.publish_lines(f"{part}/framed", events)
+
+    def store_frames(self, part):
+        """Returns what keeps packing behind, as only then a batch is compressed before the log."""
+        obstacle = obstruct_packing(self.broker.data)
+        before = self.broker.metric(FRAMED)
+
+        def frames():
+            self.broker.client.publish("filler", "x" * 65536)
+            return self.broker.metric(FRAMED) > before
+
+        wait_until(frames, 30, "requests are framed", 0.05)
+        before = self.broker.metric(FRAMED)
+        self.publish_framed(part)
+        self.assertGreater(self.broker.metric(FRAMED) - before, 19_000)
+        return obstacle
 
     def batch(self, part, status):
         events = [{"topic": f"{part}/orders", "data": "first"}, {"topic": f"{part}/paid", "data": "second"}]
@@ -97,7 +122,7 @@ class Level8(ApiCase):
         """Cursors name the epoch, which a restore changes. Compaction may or may not have removed replaced values."""
         found = {}
         for part in PARTS:
-            for topic in (*(f"{part}/{name}" for name in TOPICS), f"{part}-kafka"):
+            for topic in (*(f"{part}/{name}" for name in self.topics), f"{part}-kafka"):
                 events = self.broker.client.pull(topic, "state" if topic.endswith("prices") else "earliest").lines()
                 shown = self.ask(200, "GET", f"/v1/topics/{topic}")
                 found[topic] = {
@@ -115,6 +140,7 @@ class Level8(ApiCase):
     def print_test_data(self, bucket=None):
         flags = [] if highest_level(released()) == self.level else ["--hold-level", str(self.level)]
         flags += [*bucket.flags, *EVICT_AT_ONCE] if bucket else []
+        flags += ["--pack-log-bytes", "2MiB"] if self.level >= 9 else []
         self.cluster = with_kafka(1, "--segment-bytes", "256KiB", *flags)
         (self.broker,) = self.cluster
         self.broker.weir = released()
@@ -123,6 +149,8 @@ class Level8(ApiCase):
             self.store_part("packed")
             if not bucket:
                 self.store_delayed("packed")
+            if self.level >= 9:
+                self.store_frames("packed").rmdir()
             self.assertEqual(self.ask(200, "POST", "/v1/cluster/purge")["pending"], [])
             wait_until_packed([self.broker])
             if bucket:
@@ -130,6 +158,7 @@ class Level8(ApiCase):
             del self.broker.extra[-len(PACK_SOON) :]
             self.broker.restart()
             self.cluster.wait_for_leader()
+            obstacle = self.store_frames("logged") if self.level >= 9 else None
             self.store_part("logged")
             self.store_delayed("logged")
             if bucket:
@@ -143,6 +172,8 @@ class Level8(ApiCase):
                 backup = [released(), "backup", kept / "all.backup", "--server", self.broker.http_address]
                 subprocess.run(backup, check=True, capture_output=True)
             self.assertEqual(self.broker.terminate(), 0)
+            if obstacle:
+                obstacle.rmdir()
             for key in bucket.objects() if bucket else ():
                 (kept / "objects" / key).parent.mkdir(parents=True, exist_ok=True)
                 (kept / "objects" / key).write_bytes(bucket.read(key))
@@ -184,6 +215,8 @@ class Level8(ApiCase):
                 self.ask(409, "POST", f"{events}/answer", "more")
             self.assertTrue(self.ask(200, "POST", f"{events}/later", "due", id="d-1")["duplicate"])
             self.batch(part, 200)
+            if self.level >= 9:
+                self.assertEqual(self.publish_framed(part).json()["stored"], 0)
 
     def check_before_and_after_a_purge(self):
         """A purge packs the log and saves the state in today's format."""
@@ -215,6 +248,10 @@ class Level8(ApiCase):
         command = [binary(), "restore", "--from-bucket", *bucket.flags[1:], "--verify"]
         subprocess.run([*command, "--data", self.broker.data, "--node", "n1"], check=True, capture_output=True)
         self.check_before_and_after_a_purge()
+
+
+class Level8(Level9):
+    level = 8
 
 
 class Level7(Level8):
