@@ -91,8 +91,6 @@ void add_counters(MetricsText& out, const Counters& counters) {
   out.gauge_seconds("weir_disk_write_p99_seconds", "99th percentile of the last durable writes.",
                     counters.disk.write_us_p99);
   counter("weir_scrub_bytes_total", "Stored bytes read again to find damage.", counters.disk.scrub_bytes);
-  counter("weir_log_files_rewritten_total", "Always 0; see the metrics of packs.", 0);
-  counter("weir_log_rewritten_bytes_total", "Always 0; see the metrics of packs.", 0);
   counter("weir_scrub_passes_total", "Complete scrubs of all stored files.", counters.disk.scrub_passes);
   gauge("weir_disk_log_bytes", "Size of the log's files.", counters.disk.log_bytes);
   gauge("weir_topics", "Topics. The same on every node.", counters.tables.topics);
