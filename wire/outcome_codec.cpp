@@ -8,7 +8,6 @@
 #include "wire/entry_limits.hpp"
 #include "wire/flat.hpp"
 #include "wire/group_parts.hpp"
-#include "wire/older_wording.hpp"
 #include "wire/raft_generated.h"
 #include "wire/rules.hpp"
 #include "wire/sender_texts.hpp"
@@ -160,7 +159,7 @@ Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
           .offset = Offset{table.offset()},
           .detail = std::string(detail),
           .names_no_event = table.names_no_event(),
-          .reason = received_reason(table.reason(), detail)};
+          .reason = static_cast<values::Reason>(table.reason())};
 }
 
 TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {

@@ -6,7 +6,6 @@
 #include "wire/flat.hpp"
 #include "wire/hold_report_codec.hpp"
 #include "wire/member_check_codec.hpp"
-#include "wire/older_wording.hpp"
 #include "wire/outcome_codec.hpp"
 #include "wire/pack_codec.hpp"
 #include "wire/raft_codec.hpp"
@@ -207,7 +206,7 @@ std::expected<Welcome, Error> decode_welcome(const Payload& payload) {
                  .refusal = std::string(refusal),
                  .older_copy = table->older_copy(),
                  .replaced_at = raft::Index{table->replaced_at()},
-                 .reason = received_reason(table->reason(), refusal)};
+                 .reason = static_cast<values::Reason>(table->reason())};
 }
 
 std::expected<FirstConfig, Error> decode_found(Payload& payload) {

@@ -236,7 +236,7 @@ constexpr std::array kCluster = row::section(
         row::other(
             "cluster.hold_level", "hold-level",
             {.help = "Highest feature level that the cluster may reach while this node is a member",
-             .values = "`off`, or a level from `8` on",
+             .values = "`off`, or a level from `9` on",
              .advice = "Set it on one upgraded member, before you upgrade the last one, to keep the way back to the "
                        "older release open. "
                        "Features of higher levels stay unavailable until you remove it."},

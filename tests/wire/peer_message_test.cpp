@@ -59,22 +59,6 @@ TEST(PeerMessage, AReasonComesBackWhateverTheTextSays) {
   EXPECT_EQ(round_trip(welcome).value(), PeerMessage(welcome));
 }
 
-TEST(PeerMessage, TheWordsOfAMemberThatSendsNoReasonStandForOne) {
-  using values::Reason;
-  const std::pair<const char*, Reason> texts[] = {
-      {"topic 'a' remembers no ids (its dedup is off)", Reason::dedup_off},
-      {"topic 'a' is or was compacted, and keeps the latest event of a key; replace it", Reason::latest_of_key},
-      {"7 keys have a ttl, and there is no room for more; nothing was stored", Reason::ttl_table_full},
-      {"topic 'a' has partitions, and cannot be closed", Reason::none}};
-  for (const auto& [text, reason] : texts) {
-    EXPECT_EQ(round_trip(ForwardReply{1, 2, refusal(RefusalKind::conflict, text)}).value(),
-              PeerMessage(ForwardReply{1, 2, refusal(RefusalKind::conflict, text, reason)}));
-  }
-  const Welcome welcome{.hello = hello(),
-                        .refusal = "'n2' comes with another data folder than the member of that name; it must be"};
-  EXPECT_EQ(std::get<Welcome>(round_trip(welcome).value()).reason, Reason::other_incarnation);
-}
-
 TEST(PeerMessage, AReportOfHoldsHasAtMost4096) {
   HoldReport report;
   while (report.timers.size() < kHoldsPerReportMax) {

@@ -59,7 +59,7 @@ std::optional<std::string> why_too_old(const wire::Hello& hello, wire::Level lev
     return older + "; this cluster is at level " + to_string(level) + ": upgrade that node";
   }
   return older + "; this release needs level " + to_string(wire::kLevelServed) +
-         " of all members: stop them all and start them on this release, or upgrade them to 0.4.0 first";
+         " of all members: stop them all and start them on this release, or upgrade them to 0.5.0 first";
 }
 
 std::expected<wire::ConfigEntry, ChangeRefusal> changed(wire::ConfigEntry config, const MemberChange& change,

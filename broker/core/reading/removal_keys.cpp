@@ -145,11 +145,8 @@ void RemovalKeys::note_timer(Check& check) const {
   const bool has_timer = timer != nullptr && timer->position == selected.event.position;
   if (has_timer) { selected.event.timer_due_ms = timer->due_ms(); }
   const Topic topic = state_.topics()[id];
-  if (state_.level() < wire::Level::selected_removals || selected.key.empty() || topic.closed || topic.removed ||
-      is_internal(topic.name)) {
-    return;
-  }
-  // Below that level, nothing recorded which topics have had timers, but each has left a tombstone.
+  if (selected.key.empty() || topic.closed || topic.removed || is_internal(topic.name)) { return; }
+  // Below level 9, nothing recorded which topics have had timers, but each has left a tombstone.
   const bool may_uncover = has_timer || (timer == nullptr && (topic.has_had_ttl || selected.is_tombstone));
   check.result.rests_on_others = check.result.rests_on_others || may_uncover || timer != nullptr;
   if (may_uncover && !selected.is_of_whole_key) {

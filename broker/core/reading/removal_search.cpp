@@ -21,14 +21,6 @@ using RemovedKind = wire::EventRemoval::Kind;
   return is_internal(topic) ? Selector{{Pattern::internal(topic)}} : selector_of(std::vector{topic});
 }
 
-/// Below Level::selected_removals, a change has one topic and one key, and so needs no details.
-void drop_details(wire::EventRemoval& removal) {
-  for (wire::EventRemoval::Event& event : removal.events) {
-    removal.timer_due_ms = std::max(removal.timer_due_ms, event.timer_due_ms);
-    event = {.position = event.position, .offset = event.offset, .partition = event.partition};
-  }
-}
-
 }  // namespace
 
 struct RemovalSearch::Search {
@@ -50,7 +42,6 @@ struct RemovalSearch::Search {
   bool has_read = false;
 
   [[nodiscard]] bool is_by_offset() const { return std::holds_alternative<RemovalQuery::ByOffset>(query.events); }
-  [[nodiscard]] bool has_details() const { return plan.change.removal.has_details; }
   /// Where the reading of this stage or place ends.
   [[nodiscard]] Position end() const {
     if (at.stage == RemovalStage::delayed) { return Position{kNumberLimit}; }
@@ -80,28 +71,20 @@ void RemovalSearch::plan(RemovalQuery query, std::uint32_t timeout_ms, RemovalDo
 void RemovalSearch::begin(const SearchPtr& search) {
   const RemovalQuery& query = search->query;
   const auto* const filter = std::get_if<EventFilter>(&query.events);
-  const bool has_details = state_.level() >= wire::Level::selected_removals;
-  if (!has_details && filter != nullptr && !(filter->single_key() && search->reach.topics().single_topic())) {
-    return search->refuse(wire::RefusalKind::level_too_low,
-                          "until all members are upgraded, a removal takes one topic, and one key or an offset");
-  }
-  const auto topic = state_.topics().find_live(query.topic);
-  if (!topic && (filter == nullptr || !has_details)) {
+  if (filter == nullptr && !state_.topics().find_live(query.topic)) {
     return search->refuse(wire::RefusalKind::no_topic, "topic '" + query.topic + "' not found");
   }
   const Position end = state_.last_position();
-  const RemovalStage stage = has_details && filter != nullptr ? RemovalStage::delayed : RemovalStage::originals;
+  const RemovalStage stage = filter != nullptr ? RemovalStage::delayed : RemovalStage::originals;
   RemovalCursor& at = search->at;
   at = query.rest.value_or(RemovalCursor{.epoch = members_.epoch(), .after = {}, .last = end, .stage = stage});
   const bool fits = filter != nullptr || !query.rest || at.stage == RemovalStage::copies;
-  if (at.epoch != members_.epoch() || std::max(at.last, at.round.to) > end || !fits ||
-      (!has_details && at.stage != RemovalStage::originals)) {
+  if (at.epoch != members_.epoch() || std::max(at.last, at.round.to) > end || !fits) {
     return search->refuse(wire::RefusalKind::malformed, "`after` is of another log or request; begin again without it");
   }
   search->first = at;
   search->last_removal = state_.tables().removed_events.last_entry();
-  search->plan.change.removal.has_details = has_details;
-  search->plan.change.removal.checks_keys = !has_details && keeps_latest_events(state_, *topic);
+  search->plan.change.removal.has_details = true;
   // The table fills up to its last row. Once it is full, apply refuses the next event.
   const std::size_t room = kRemovedEventsMax - state_.tables().removed_events.live_count();
   if (!query.is_dry_run) { search->events_max = std::clamp<std::size_t>(room, 1, query.events_max); }
@@ -224,7 +207,6 @@ void RemovalSearch::end_reading(const SearchPtr& search) {
 }
 
 void RemovalSearch::begin_copies(const SearchPtr& search, Position from) {
-  if (!search->has_details()) { return end_page(search); }
   search->at.stage = RemovalStage::copies;
   // A copy may be on its way even if its event is gone. So a write must follow, whatever was found.
   const bool is_last = search->selected.empty() && !search->reach.next_place({});
@@ -284,7 +266,6 @@ void RemovalSearch::Search::respond(const StateView& state, RemovalKeys::Checked
   }
   std::ranges::sort(removal.events, {}, &wire::EventRemoval::Event::position);
   if (checked.rests_on_others) { removal.last_removal = last_removal; }
-  if (!removal.has_details) { drop_details(removal); }
   done(std::move(plan));
 }
 

@@ -32,7 +32,7 @@ class ClusterBacklog : public Task {
   [[nodiscard]] const PackBacklog& own() const { return own_; }
   /// Only a leader does at its bound. A follower's log would grow by what others take.
   [[nodiscard]] bool refuses_events() const { return own_.is_full() && replica_.leads(); }
-  [[nodiscard]] bool wants_frames() const { return framing_.is_on() && state_.level() >= wire::Level::framed_events; }
+  [[nodiscard]] bool wants_frames() const { return framing_.is_on(); }
   /// Its limit goes by the highest pressure among this node, the leader, and the majority of voters that is least
   /// behind.
   [[nodiscard]] Backpressure backpressure() const;

@@ -74,7 +74,6 @@ struct Command<wire::PublishView> : Usually {
   static constexpr std::size_t kCommitsMax = 16;
 
   static std::size_t size(const Request& events) { return events.plain_bytes(); }
-  static Level level(const Request& events) { return events.has_frames() ? Level::framed_events : wire::kLevelServed; }
   /// Clients of weir.bin.v1 build their requests themselves.
   static std::optional<wire::Refused> validate(const Request& events) {
     if (events.is_batch() && events.request(0).commits.size() > kCommitsMax) {
@@ -244,9 +243,6 @@ struct Command<wire::TokenChange>
     std::size_t bytes = kFixedBytes + change.name.size() + change.subject.size();
     for (const auto& grant : change.grants) { bytes += kGrantBytes + grant.pattern.size(); }
     return bytes;
-  }
-  static Level level(const Request& change) {
-    return change.action == wire::TokenAction::replace ? Level::declarations : wire::kLevelServed;
   }
   /// A full disk must not keep anybody from taking rights away.
   static DiskUse disk_use(const Request& change, const Topics& /*topics*/) {

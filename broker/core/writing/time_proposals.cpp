@@ -34,7 +34,7 @@ std::optional<wire::TimeNote> TimeProposals::due_note() {
   const bool is_silent = log_time_.now(state_.time_ms(), clock_) > state_.time_ms() + kSilenceMsMax;
   const std::uint64_t lag_ms = state_.last_position() == Position{} ? 0 : log_time_.lag_ms(clock_);
   const std::uint64_t noted_ms = state_.tables().leaps.lag_ms();
-  const bool is_ahead = log_time_.is_ahead() && state_.level() >= wire::Level::dated_lead;
+  const bool is_ahead = log_time_.is_ahead();
   const bool was_ahead = state_.tables().leaps.ahead_since_ms().has_value();
   // Too large a note only delays deletions. Twice the lag is noted, so that one that grows takes few entries.
   const bool differs = lag_ms > noted_ms || lag_ms < noted_ms / 4 || is_ahead != was_ahead;

@@ -61,10 +61,6 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
 Answer foresee_declaration(std::shared_ptr<NetThread> thread, GroupPlan plan) {
   const auto refused = co_await thread->gateway().call(&ConsumerGroups::foresee, plan.change);
   if (refused) { co_return to_response(failure_of(*refused, Retry::safe)); }
-  const auto status = co_await thread->status();
-  if (status->level.in_force < plan.change.level()) {
-    co_return to_response(older_members("'from' needs all members upgraded; send If-None-Match: * with it"));
-  }
   Response response = json_response(plan_json(plan));
   response.is_dry_run = true;
   co_return response;

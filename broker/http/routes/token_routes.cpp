@@ -112,16 +112,7 @@ struct TokenPut {
     if (known && std::ranges::is_permutation(known->grants, token.grants)) { token.grants = known->grants; }
     return token;
   }
-  /// Where a token cannot change yet, a retry of "in 90 days" must still succeed, though it names a later moment.
-  [[nodiscard]] bool changes_nothing(wire::Level level) const {
-    constexpr std::uint64_t kRetryMs = 60'000;
-    if (!has_its_digest()) { return false; }
-    Token token = after();
-    const bool is_retry = known->expires_ms != 0 && token.expires_ms - known->expires_ms <= kRetryMs &&
-                          wall_clock_ms() <= known->created_ms + kRetryMs;
-    if (level < wire::Level::declarations && is_retry) { token.expires_ms = known->expires_ms; }
-    return token == *known;
-  }
+  [[nodiscard]] bool changes_nothing() const { return has_its_digest() && after() == *known; }
 };
 
 std::optional<Token> stored_token(NetThread& thread, const std::string& name) {
@@ -131,17 +122,14 @@ std::optional<Token> stored_token(NetThread& thread, const std::string& name) {
 }
 
 /// Without a digest, it compares only the settings.
-Response foresee_token(const TokenPut& put, wire::Level level) {
+Response foresee_token(const TokenPut& put) {
   if (put.known && put.change.digest != wire::TokenDigest{} && !put.has_its_digest()) {
     return to_response(failure_of(token_exists(put.change.name), Retry::safe));
-  }
-  if (put.has_its_digest() && !put.changes_nothing(level) && level < wire::Level::declarations) {
-    return to_response(older_members("a token can change only once all members are upgraded"));
   }
   Response response = json_response({});
   JsonObject object(response.body);
   object.raw("dry_run", "true").raw("before", put.known ? token_settings_json(*put.known) : "null");
-  object.raw("after", token_settings_json(put.changes_nothing(level) ? *put.known : put.after())).end();
+  object.raw("after", token_settings_json(put.after())).end();
   response.body += '\n';
   response.is_dry_run = true;
   return response;
@@ -214,7 +202,6 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   }
   const auto passed = co_await pass_barrier(thread, options->timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
-  const auto status = co_await thread->status();
   // Somebody without a token learns nothing of one that was created meanwhile.
   const auto known = request->caller ? stored_token(*thread, name) : std::nullopt;
   if (!known && request->field("if-match")) {
@@ -223,10 +210,8 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   auto change = parse_token_put(*request, std::move(name), wall_clock_ms(), known ? known->expires_ms : 0);
   if (!change) { co_return to_response(change.error()); }
   TokenPut put{.change = *std::move(change), .known = known};
-  if (options->is_dry_run) { co_return foresee_token(put, status->level.in_force); }
-  if (put.changes_nothing(status->level.in_force)) {
-    co_return json_response(token_json(put.change.name, *known, {}) + '\n');
-  }
+  if (options->is_dry_run) { co_return foresee_token(put); }
+  if (put.changes_nothing()) { co_return json_response(token_json(put.change.name, *known, {}) + '\n'); }
   if (known && !put.has_its_digest()) { co_return to_response(failure_of(token_exists(put.change.name), Retry::safe)); }
   if (known) { put.change.action = wire::TokenAction::replace; }
   if (!request->caller) { put.change.action = wire::TokenAction::create_first; }

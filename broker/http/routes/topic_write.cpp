@@ -84,20 +84,14 @@ boost::asio::awaitable<Decision> guard_omissions(std::shared_ptr<NetThread> thre
   const RetentionLimits broker = thread->limits().retention;
   asked.omitted = {
       .slots = slots, .broker_age_ms = broker.age_ms, .broker_bytes = broker.bytes, .broker_count = broker.count};
-  auto status = co_await thread->status();
-  const bool is_left_to_apply = status->level.in_force >= wire::Level::guarded_omissions && !options.is_dry_run;
-  if (is_left_to_apply && !asked.is_of_pattern()) { co_return Decision{}; }
+  if (!options.is_dry_run && !asked.is_of_pattern()) { co_return Decision{}; }
   const auto passed = co_await pass_barrier(thread, options.timeout_ms);
   if (!passed) { co_return passed; }
   const auto topic = co_await thread->gateway().call(&Node::topic, asked.topic);
   if (const auto refused = check_omissions(asked, thread->senders().defaults, topic)) {
     co_return std::unexpected(failure_of(*refused, Retry::safe));
   }
-  const Decision checked = co_await check_matching_topics(thread, asked);
-  if (!checked) { co_return checked; }
-  status = co_await thread->status();
-  if (status->level.in_force < wire::Level::guarded_omissions) { asked.omitted = {}; }
-  co_return Decision{};
+  co_return co_await check_matching_topics(thread, asked);
 }
 
 boost::asio::awaitable<Decision> settle_quota(std::shared_ptr<Connection> connection, wire::TopicChange& asked,

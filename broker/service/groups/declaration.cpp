@@ -120,7 +120,7 @@ asio::awaitable<std::expected<GroupPlan, Failure>> plan_declaration(std::shared_
     if (!first) { co_return std::unexpected(first.error()); }
     plan.drops = *first;
   }
-  if (!asked.skips && status->level.in_force >= wire::Level::declarations) {
+  if (!asked.skips) {
     change.planned_for = patterns_digest(before.patterns);
     change.clear_to = clear_to;
   }

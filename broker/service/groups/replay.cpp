@@ -80,7 +80,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
 
 /// Counts those that are selected.
 [[nodiscard]] raft::Bytes copies_of(const Letters& letters, const ReplayRequest& asked, const GroupInfo& group,
-                                    std::optional<Offset> last_removal, Replayed& result) {
+                                    Offset last_removal, Replayed& result) {
   const Selector of_group = selector_of(group);
   const std::string topic = replay_topic(group.name);
   wire::PublishBuilder builder;
@@ -95,7 +95,7 @@ boost::asio::awaitable<std::expected<Letters, Failure>> read_letters(std::shared
     builder.add(copy);
   }
   result.matched = builder.event_count();
-  if (last_removal) { builder.expect(kLastRemovalName, *last_removal); }
+  builder.expect(kLastRemovalName, last_removal);
   return builder.finish().value_or(raft::Bytes{});
 }
 

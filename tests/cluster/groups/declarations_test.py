@@ -225,28 +225,5 @@ class Tokens(ApiCase):
             self.assertIn("unauthenticated", json.dumps(stream.controls[-1]))
 
 
-class BelowLevel9(CommandCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.start_broker("--hold-level", "8")
-
-    def test_what_needs_the_level_is_refused_and_not_ignored(self):
-        def put(path, **body):
-            return self.broker.client.request("PUT", path, json.dumps(body))
-
-        self.create()
-        self.assertIn("older-members", put(self.path(), pattern=self.topic, **{"from": "latest"}).json()["type"])
-        self.publish([1], "earlier")
-        self.publish([2])
-        self.drain()
-        self.assertEqual(put(self.path(), patterns=[self.topic, "earlier"]).status, 409)
-
-        self.cluster.show_token(self.cluster.create_token("ops", "admin"))
-        token = {"allow": ["metrics"], "digest": digest_of(new_token("app"))}
-        self.assertEqual(put("/v1/tokens/app", **token, expires="2090-01-01").status, 201)
-        self.assertEqual(put("/v1/tokens/app", **token, expires="2090-01-01").status, 200)
-        self.assertIn("older-members", put("/v1/tokens/app", **token, expires="2091-01-01").json()["type"])
-
-
 if __name__ == "__main__":
     unittest.main(verbosity=2)

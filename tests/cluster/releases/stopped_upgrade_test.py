@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A cluster below feature level 8 is upgraded by stopping all members and starting them on this release (FAULTS 40).
+"""A cluster below feature level 9 is upgraded by stopping all members and starting them on this release (FAULTS 40).
 
-Takes each binary that $WEIR_RELEASED_BINARY names. One that knows level 8 holds its cluster at level 7.
+Takes each binary that $WEIR_RELEASED_BINARY names. One that knows level 9 holds its cluster at level 8.
 """
 
 import subprocess
@@ -16,7 +16,7 @@ from releases import all_released, highest_level, released
 from upgrading import level_of
 from workload import Publisher, check_stored_once
 
-SERVED = 8
+SERVED = 9
 TOPIC = "orders"
 HELD = ["--hold-level", str(SERVED - 1)]
 # Small log files, so that the old members have checkpoints as well as entries behind them.
@@ -106,7 +106,7 @@ class StoppedUpgrade(unittest.TestCase):
 
     def test_a_member_that_is_upgraded_alone_names_the_step_and_can_go_back(self):
         older = [weir for weir in all_released() if highest_level(weir) < SERVED]
-        for weir in older or skips.skip("no release below level 8 is given"):
+        for weir in older or skips.skip("no release below level 9 is given"):
             with self.subTest(weir), Cluster(3, start=False) as cluster:
                 self.start_old(cluster, weir)
                 publisher = self.start_publisher(cluster)
@@ -119,7 +119,7 @@ class StoppedUpgrade(unittest.TestCase):
                 new.restart()
                 self.check_everything(cluster, publisher)
 
-    def test_beside_a_member_that_holds_level_7_nothing_is_served_and_the_way_back_is_open(self):
+    def test_beside_a_member_that_holds_level_8_nothing_is_served_and_the_way_back_is_open(self):
         if highest_level(released()) < SERVED:
             skips.skip("that release is refused")
         with Cluster(3, start=False) as cluster:
@@ -131,7 +131,7 @@ class StoppedUpgrade(unittest.TestCase):
                 self.upgrade(broker)
             for broker in upgraded:
                 wait_until(broker.status, 30, f"{broker.name} responds")
-                named = f"held back by {holder.name} (has cluster.hold_level set to 7)".encode()
+                named = f"held back by {holder.name} (has cluster.hold_level set to 8)".encode()
                 wait_until(lambda: named in broker.client.get("/readyz").body, 30, "it names the member")
                 refused = broker.client.publish(TOPIC, "x")
                 self.assertEqual((refused.status, refused.json()["type"]), (503, "urn:weir:problem:older-members"))
@@ -145,7 +145,7 @@ class StoppedUpgrade(unittest.TestCase):
 
 
 class HoldLevel(unittest.TestCase):
-    def test_a_level_below_8_is_a_wrong_setting(self):
+    def test_a_level_below_9_is_a_wrong_setting(self):
         with Cluster(1, start=False) as cluster:
             ended = subprocess.run([*cluster["n1"].command(), *HELD], capture_output=True, text=True, timeout=60)
             self.assertEqual(ended.returncode, 2, ended.stderr)

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """A removed event is returned by nothing, and a purge takes it from all files, later backups and the bucket."""
 
+import io
 import json
 import sys
+import tarfile
 import unittest
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -18,6 +20,7 @@ from evicting import packs_on_disk, wait_until_evicted, wait_until_safe
 from mirroring import mirror_once
 from packing import read_stream
 from purging import found_in, found_on, weir_purge
+from released_content import content_of
 from s3_stand_in import StandIn
 from transacting import client_settings, open_transaction
 from websocket_client import TEXT, WebSocket
@@ -262,13 +265,12 @@ class Person(ForgetCase):
         self.assertEqual(mirrored.returncode, 0, mirrored.stderr)
 
     def test_leaves_nothing_after_the_steps_of_the_guide(self) -> None:
-        self.with_kafka(1, pack_after="1h", bucket_delete_after="1s", hold_level="8")
+        """In the stored directory, 0.4.0 has set `dedup` of data/ledger to forever, and packed the first publish."""
+        self.server = self.enterContext(StandIn())
+        self.cluster = self.new_cluster(1, pack_after="1h", bucket_delete_after="1s")
         (self.broker,) = self.cluster
-        self.call("PUT", "/v1/topics/data/ledger", {"dedup": "forever"})
-        self.publish("a pack of version 1")
-        self.purge()
-        self.broker.kill()
-        self.broker.extra.remove("--hold-level=8")
+        with tarfile.open(fileobj=io.BytesIO(content_of("person_8.tar.xz.b64"))) as archive:
+            archive.extractall(self.broker.data)
         self.start(self.cluster)
         wait_until(lambda: self.broker.status()["level"] >= 9, 30, "the level has risen")
         self.publish("a pack of version 2")

@@ -97,9 +97,5 @@ class Omissions(ApiCase):
             self.assertEqual(standby.get("/v1/topics/copied").json()["settings"], expected)
 
 
-class OmissionsAtLevel8(Omissions):
-    flags = [*KEEP_ONE, "--hold-level", "8"]
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -18,7 +18,7 @@ using wire::kLevelKnown;
 using wire::kLevelServed;
 using wire::Level;
 
-constexpr Level kOlder = Level::member_checks;  ///< that of 0.3.0
+constexpr Level kOlder = Level::guarded_rows;  ///< that of 0.4.0
 constexpr Level kNewer{static_cast<std::uint16_t>(static_cast<unsigned>(kLevelKnown) + 1)};
 
 [[nodiscard]] wire::Hello knowing(const std::string& name, Level level, Level level_max = Level{}) {
@@ -100,7 +100,7 @@ class NodeLevel : public testing::Test {
     three.join();
     three.lead();
   }
-  /// n3 runs 0.4.0, and holds the level of 0.3.0.
+  /// n3 runs 0.5.0, and holds the level of 0.4.0.
   void join_held() {
     start();
     wire::Hello holder = hello("n3", kLevelServed);
@@ -174,7 +174,7 @@ TEST_F(NodeLevel, Fault040WhileAMemberHoldsLessTheNodeOnlyReplays) {
   EXPECT_FALSE(status.is_ready());
   EXPECT_THAT(names_of(below_served(status.level.held_back)), ElementsAre("n3"));
   EXPECT_EQ(has_passed, false);
-  EXPECT_THAT(why, HasSubstr("n3 (has cluster.hold_level set to 7"));
+  EXPECT_THAT(why, HasSubstr("n3 (has cluster.hold_level set to 8"));
   EXPECT_EQ(three.disk.log.back().command, raft::Command::level) << "no retention either";
   EXPECT_THAT(three.disk.saves, IsEmpty()) << "the older release could not start from it";
 
@@ -189,7 +189,7 @@ TEST_F(NodeLevel, Fault040AnOlderReleaseIsRefusedWhateverIsInForce) {
   start();
   const auto early = three.node->judge(hello("n3", kOlder));
   ASSERT_FALSE(early);
-  EXPECT_THAT(early.error(), HasSubstr("stop them all and start them on this release, or upgrade them to 0.4.0"));
+  EXPECT_THAT(early.error(), HasSubstr("stop them all and start them on this release, or upgrade them to 0.5.0"));
   EXPECT_TRUE(three.node->judge(hello("n3", kLevelServed)));
 }
 
@@ -274,7 +274,7 @@ TEST_F(NodeLevel, IsHeldByItsOwnSetting) {
   join();
   live(100);
   EXPECT_EQ(in_force(), kLevelServed);
-  EXPECT_EQ(to_text(three.node->status().level.held_back).contains("n1 (has cluster.hold_level set to 8"),
+  EXPECT_EQ(to_text(three.node->status().level.held_back).contains("n1 (has cluster.hold_level set to 9"),
             kLevelServed < kLevelKnown);
 }
 

@@ -72,10 +72,7 @@ TEST_F(BacklogOfOthers, AReportEndsUnlessItIsRepeatedAndAStrangersIsIgnored) {
   EXPECT_EQ(limit(), 0U);
 }
 
-TEST_F(BacklogOfOthers, OfAnyMemberMakesANodeFrameBatchesOnceTheLevelAllowsIt) {
-  reports("n3", 1);
-  three_.tick(21);
-  EXPECT_FALSE(three_.node->backpressure().wants_frames) << "no LEVEL entry is applied";
+TEST_F(BacklogOfOthers, OfAnyMemberMakesANodeFrameBatches) {
   three_.lead();
   reports("n3", 1);
   pass_ms(250);

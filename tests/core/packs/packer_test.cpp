@@ -163,13 +163,16 @@ TEST(Packer, CompressesLightlyOnlyWhileItIsBehind) {
   const Request request = wordy_request();
   for (const bool is_behind : {false, true}) {
     // A pack of version 1 can be made again from its rows.
-    PackedNode one([](NodeConfig& config) { config.level_known = wire::kLevelServed; });
+    PackedNode one;
     one.log_bytes = PackLimits{}.log_bytes + PackLimits{}.segment_bytes * (is_behind ? 2 : 0);
-    one.pass_ms(400);
-    one.publish(request);
+    // The first pack is begun before the backlog is known, and holds up the second.
+    one.builds = false;
+    one.restart_on_old_log({publish_entry(3, {{.events = {{}}}}, one.clock.wall), cut_entry(3),
+                            publish_entry(5, {request}, one.clock.wall), cut_entry(5)});
+    one.builds = true;
     one.pack_all();
-    ASSERT_EQ(one.shelf().packs.size(), 1U);
-    const BuiltPack pack = one.shelf().packs[0];
+    ASSERT_EQ(one.shelf().packs.size(), 2U);
+    const BuiltPack pack = one.shelf().packs[1];
     const auto has_level = [&](int level) {
       const PackRules rules{RuleCopy(PackJob{})};
       PackContent content(rules);

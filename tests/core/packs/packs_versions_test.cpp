@@ -71,18 +71,10 @@ SurveyResult survey_of(const PackedNode& one, Rewrite rewrite) {
 }
 
 TEST(PackVersions, FollowTheLevelAtTheOrderAndAMergeOfBothKeepsEventsAndIds) {
-  wire::Level level = wire::kLevelServed;
-  PackedNode one([&level](NodeConfig& config) { config.level_known = level; });
-  one.publish(numbered_events(0, 10));
-  one.pack_all();
-  one.publish(numbered_events(10, 10));
-  while (one.state().packs().rows().size() < 2) { one.pass_ms(10); }
-  one.builds = false;
-  level = wire::kLevelKnown;
-  one.restart();
+  PackedNode one;
+  one.restart_on_old_log({publish_entry(3, {numbered_events(0, 10)}, one.clock.wall), cut_entry(3),
+                          publish_entry(5, {numbered_events(10, 10)}, one.clock.wall), cut_entry(5)});
   ASSERT_EQ(one.state().level(), wire::kLevelKnown);
-  ASSERT_EQ(one.shelf().packs.size(), 1U);
-  one.builds = true;
   one.publish(in_frames(numbered_events(20, 10)));
   one.pack_all();
   EXPECT_THAT(versions_on(one), testing::ElementsAre(PackVersion::rows, PackVersion::rows, PackVersion::spans));
@@ -130,12 +122,10 @@ TEST(PackVersions, IdsThatOutliveTheirEventsAreDigestsWhichASurveyCountsWithoutR
 }
 
 TEST(PackVersions, AnErasureRewritesAPackOfVersion1ThatHasTheIdsOfRemovedEvents) {
-  PackedNode one([](NodeConfig& config) {
-    config.level_known = wire::kLevelServed;
-    config.packs.after_ms = 10'000;
-  });
-  one.write(keeping_last(3));
-  one.publish(numbered_events(0, 10));
+  PackedNode one([](NodeConfig& config) { config.packs.after_ms = 10'000; });
+  const wire::Floor floor{.topic = "t", .first_offset = Offset{7}, .removed_to = Position{7}, .bytes = 42};
+  one.restart_on_old_log({topic_entry({keeping_last(3)}), publish_entry(4, {numbered_events(0, 10)}, one.clock.wall),
+                          retain_entry({floor}), cut_entry(5)});
   one.pack_all();
   ASSERT_EQ(plain_sources_on(one), 10);
   EXPECT_THAT(survey_of(one, Rewrite::half_gone).changes, testing::IsEmpty());

@@ -45,7 +45,7 @@ class ReachOfRemoval : public testing::Test, public RemovingNode {
              {.group = "g", .lease = std::get<wire::GroupChanged>(claimed).lease, .position = Position{offset + 1}}}});
   }
   [[nodiscard]] Request expecting(Request copies) const {
-    copies.expectations.emplace_back(kLastRemovalName, last_removal(on.state()).value().value);
+    copies.expectations.emplace_back(kLastRemovalName, last_removal(on.state()).value);
     return copies;
   }
   /// As the leader writes it, or as a replay copies it.
@@ -124,7 +124,7 @@ TEST_F(ReachOfRemoval, HasALetterThatIsStoredBeforeItsWriteAndRefusesOneAfterIt)
   on.publish({.events = {{.source = "erika"}}});
   RemovalQuery asked = from_source("t", "erika");
   const PlannedRemoval first = plan(asked);
-  const std::uint64_t read_after = last_removal(on.state()).value().value;
+  const std::uint64_t read_after = last_removal(on.state()).value;
   const Request copy{.events = {letter("dead", 0, "erika")},
                      .expectations = {{std::string(kLastRemovalName), read_after}}};
   on.publish(copy);

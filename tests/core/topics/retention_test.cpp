@@ -129,18 +129,6 @@ TEST_F(Retention, TheStrictestLimitDecides) {
   EXPECT_EQ(floor({.age_ms = 1}, 900'000), 10U) << "all of it";
 }
 
-TEST_F(Retention, AClaimGoesByItsOwnAge) {
-  log.publish({{.events = {{}}}}, 0);
-  log.claim({{.topic = "t", .source = {}, .id = "young"}}, 100);
-  log.publish({{.events = {{}}}}, 100);
-  const auto due = retention_due({.age_ms = 50}, log.state, 120);
-  ASSERT_TRUE(due);
-  EXPECT_EQ(due->claims_before, raft::Index{}) << "the claim is 20 ms old, whatever lies before it";
-  const auto later = retention_due({.age_ms = 50}, log.state, 200);
-  ASSERT_TRUE(later);
-  EXPECT_EQ(later->claims_before, raft::Index{3});
-}
-
 /// Where a loop over all topics would say that the log is needed from, as far as events go.
 [[nodiscard]] std::optional<raft::Index> oldest_of_all(const LocalState& state) {
   std::optional<raft::Index> oldest;
@@ -389,7 +377,7 @@ TEST(SavedState, Fault062GoesOnExactlyAsOneThatWasNeverSaved) {
   Drawn drawn(seed);
   Applying straight;
   Applying stopped;
-  for (Applying* const each : {&straight, &stopped}) { each->apply(level_entry(wire::kLevelServed)); }
+  for (Applying* const each : {&straight, &stopped}) { each->apply(level_entry(wire::Level::guarded_rows)); }
   std::vector<std::string> deltas;
   int restores = 0;
   for (int round = 0; round < 4'000; ++round) {
@@ -475,10 +463,10 @@ TEST(RetentionWatching, MissesNothingThatIsDue) {
     for (const auto& floor : due->floors) { found[floor.topic] = floor.first_offset; }
     for (const auto& floor : all->floors) { expected[floor.topic] = floor.first_offset; }
     ASSERT_EQ(found, expected) << round;
-    ASSERT_EQ(due->claims_before, all->claims_before);
+    ASSERT_EQ(due->claims_before_ms, all->claims_before_ms);
     ++dues;
     if (drawn.random.between(0, 2) != 0) {  // else the proposal was lost
-      log.apply(retain_entry(due->floors, due->claims_before.value));
+      log.apply(retain_entry(due->floors));
     }
   }
   EXPECT_GT(dues, 100);

@@ -79,8 +79,8 @@ void Remover::publish() {
 /// As POST /v1/groups/{group}/replay does, for a group whose workers never come.
 void Remover::replay() {
   at_some_node(0, [this](SimNode& node) {
-    const auto last_removal = broker::last_removal(node.node().state());
-    if (!last_removal) { return; }
+    if (node.node().state().level() < wire::kLevelServed) { return; }
+    const Offset last_removal = broker::last_removal(node.node().state());
     const broker::ReadState newest{.after = node.node().state().last_position(),
                                    .direction = broker::Direction::backward};
     node.node().read(broker::selector_of({kDeadTopic}), newest, {.events_max = 2},
@@ -95,7 +95,7 @@ void Remover::replay() {
                          copy.id = id;
                          builder.add(copy);
                        }
-                       builder.expect(broker::kLastRemovalName, *last_removal);
+                       builder.expect(broker::kLastRemovalName, last_removal);
                        const auto request = broker::to_write_request(builder.finish().value()).value();
                        at_some_node(dice_.between(0, 300), [request](SimNode& writer) {
                          writer.node().write(request, kRemovalTimeoutMs, [](const wire::Outcome& /*outcome*/) {});

@@ -94,6 +94,11 @@ class PackedNode::QueuedDisk final : public Disk {
 
 PackedNode::PackedNode(std::function<void(NodeConfig&)> adapt, std::shared_ptr<sim::MemoryBucket> own_bucket)
     : bucket(std::move(own_bucket)), adapt_(std::move(adapt)) {
+  create_cluster();
+  restart();
+}
+
+void PackedNode::create_cluster() {
   raft::Entry config{.index = raft::Index{1},
                      .term = raft::Term{1},
                      .command = raft::Command::config,
@@ -101,6 +106,17 @@ PackedNode::PackedNode(std::function<void(NodeConfig&)> adapt, std::shared_ptr<s
                      .data = wire::encode(config_of({"n1"}))};
   config.checksum = wire::entry_checksum(config.command, config.data.view());
   EXPECT_TRUE(sim::SimLogStore::open(image, "n1").value()->create_cluster("c", config).has_value());
+}
+
+void PackedNode::restart_on_old_log(std::vector<raft::Entry> entries) {
+  node.reset();
+  store_.reset();
+  image = sim::SimDisk("n1", 1);
+  create_cluster();
+  entries.insert(entries.begin(), level_entry(wire::Level::guarded_rows));
+  for (raft::Index index{1}; raft::Entry & entry : entries) { entry.index = index = index.next(); }
+  const storage::LogWrite write{.hard_state = {}, .truncate_from = {}, .entries = entries};
+  EXPECT_TRUE(sim::SimLogStore::open(image, "n1").value()->append({&write, 1}).has_value());
   restart();
 }
 

@@ -30,6 +30,8 @@ class PackedNode {
 
   /// Ends the process at once, and starts it again.
   void restart();
+  /// Starts over with a directory in which a release of level 8 has left these entries, from index 3 on.
+  void restart_on_old_log(std::vector<raft::Entry> entries);
   void pass_ms(std::uint64_t ms);
   /// Does all work that waits, without time passing.
   void settle();
@@ -65,6 +67,8 @@ class PackedNode {
 
  private:
   class QueuedDisk;
+
+  void create_cluster();
 
   std::function<void(NodeConfig&)> adapt_;
   FakeNetwork network_;

@@ -95,6 +95,11 @@ raft::Entry level_entry(wire::Level level) {
   return entry_of(1, raft::Command::level, wire::encode(wire::LevelEntry{.time_ms = 1'000, .level = level}));
 }
 
+raft::Entry cut_entry(std::uint64_t last) {
+  const wire::PackEntry cut{.time_ms = 1'000, .action = wire::PackAction::cut, .last = raft::Index{last}};
+  return entry_of(1, raft::Command::pack, wire::encode(cut));
+}
+
 raft::Entry noop_entry(std::uint64_t index, std::uint64_t term) {
   return {
       .index = raft::Index{index}, .term = raft::Term{term}, .command = raft::Command::noop, .checksum = 0, .data = {}};

@@ -62,6 +62,8 @@ struct Request {
 [[nodiscard]] raft::Entry token_entry(const std::vector<wire::TokenChange>& changes, std::uint64_t time_ms = 1'000);
 [[nodiscard]] raft::Entry retain_entry(const std::vector<wire::Floor>& floors, std::uint64_t claims_before = 0);
 [[nodiscard]] raft::Entry level_entry(wire::Level level);
+/// Packs the entries up to `last`.
+[[nodiscard]] raft::Entry cut_entry(std::uint64_t last);
 [[nodiscard]] raft::Entry noop_entry(std::uint64_t index, std::uint64_t term = 1);
 [[nodiscard]] DecodedEntryPtr decoded(const raft::Entry& entry);
 

@@ -33,7 +33,7 @@ void ConsumerGroups::groups(GroupQuery query, Listings::GroupsDone done) {
   node_.listings.groups(std::move(query), std::move(done));
 }
 
-std::optional<Offset> ConsumerGroups::last_removal() const {
+Offset ConsumerGroups::last_removal() const {
   return broker::last_removal(node_.state);
 }
 

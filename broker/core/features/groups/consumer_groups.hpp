@@ -27,7 +27,7 @@ class ConsumerGroups final : public Feature {
   /// Lists groups with their lags, in as many turns as it takes.
   void groups(GroupQuery query, std::move_only_function<void(std::vector<GroupInfo>)> done);
   /// What a replay must expect, if it reads its letters now.
-  [[nodiscard]] std::optional<Offset> last_removal() const;
+  [[nodiscard]] Offset last_removal() const;
 
   void list_tasks(TaskList& tasks) override;
   void responded(const DecodedEntry& entry) override;

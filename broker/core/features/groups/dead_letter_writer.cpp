@@ -193,7 +193,7 @@ std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dea
   }
   wire::PublishBuilder builder;
   builder.add(letter);
-  if (dead.last_removal) { builder.expect(kLastRemovalName, *dead.last_removal); }
+  builder.expect(kLastRemovalName, dead.last_removal);
   builder.commit({.group = dead.group, .lease = dead.lease, .position = dead.to});
   auto bytes = builder.finish();
   if (!bytes) {

@@ -54,9 +54,9 @@ class DeadLetterWriter : public Task {
     Position to;  ///< the event's position
     std::uint32_t deliveries = 0;
     std::string reason;
-    std::string topic;                        ///< for dead letters
-    std::uint64_t lease = 0;                  ///< set once it is claimed
-    std::optional<Offset> last_removal = {};  ///< before the event was read
+    std::string topic;         ///< for dead letters
+    std::uint64_t lease = 0;   ///< set once it is claimed
+    Offset last_removal = {};  ///< before the event was read
   };
   /// A group whose dead letter could not be written.
   struct PutOff {

@@ -179,13 +179,13 @@ void Dispatcher::begin(const DeskPtr& desk) {
   Groups::Now now = state_.now();
   now.time_ms = now_ms();
   desk->turn = desk->turn == ClaimPlan::Turn::retries ? ClaimPlan::Turn::new_events : ClaimPlan::Turn::retries;
-  const auto round = std::make_shared<Round>(
-      Round{.desk = desk,
-            .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
-            .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
-            .last_want = last_want_,
-            .generation = group->generation,
-            .planned_for = now.level >= wire::Level::declarations ? patterns_digest(group->patterns) : 0});
+  const auto round =
+      std::make_shared<Round>(Round{.desk = desk,
+                                    .selector = group_selector(desk->group, group->patterns, group->dead_letters.topic),
+                                    .plan = ClaimPlan(state_.groups(), *group, now, desk->turn),
+                                    .last_want = last_want_,
+                                    .generation = group->generation,
+                                    .planned_for = patterns_digest(group->patterns)});
   desk->probe.begin(state_, *group, now.time_ms);
   probe(round);
 }

@@ -44,11 +44,9 @@ constexpr std::size_t kForgottenPerCut = 32'768;
          (recounts_holes(state) && !state.tables().removed_events.empty());
 }
 
-/// The end of the log files of which retention has left nothing but ids; 0 = there are none. Below Level::lasting_ids,
-/// that is only worth a cut if ids are remembered forever.
+/// The end of the log files of which retention has left nothing but ids; 0 = there are none.
 [[nodiscard]] raft::Index end_of_outlived_files(const LocalState& state, const Disk& disk) {
-  const bool is_worth_a_cut = state.level() >= wire::Level::lasting_ids || state.ids().forever().size() != 0;
-  if (!is_worth_a_cut || !state.topics().has_outlived_ids()) { return {}; }
+  if (!state.topics().has_outlived_ids()) { return {}; }
   const raft::Index first_kept = state.events().first_kept().value_or(state.applied_index());
   raft::Index end;
   for (const storage::LogFile& file : disk.log_files()) { end = file.end <= first_kept ? file.end : end; }

@@ -45,8 +45,7 @@ bool keeps_latest_events(const StateView& state, TopicId topic) {
   return state.level() >= wire::Level::selected_removals ? row.settings.compact == true : row.was_compacted();
 }
 
-std::optional<Offset> last_removal(const StateView& state) {
-  if (state.level() < wire::Level::selected_removals) { return std::nullopt; }
+Offset last_removal(const StateView& state) {
   return Offset{state.tables().removed_events.last_entry().value};
 }
 

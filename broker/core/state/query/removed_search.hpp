@@ -13,8 +13,8 @@ namespace weir::broker {
 
 /// Whether the latest event of each key of this whole topic cannot be removed.
 [[nodiscard]] bool keeps_latest_events(const StateView& state, TopicId topic);
-/// What a write of copies must expect for kLastRemovalName, if they are read now. Empty below its level.
-[[nodiscard]] std::optional<Offset> last_removal(const StateView& state);
+/// What a write of copies must expect for kLastRemovalName, if they are read now.
+[[nodiscard]] Offset last_removal(const StateView& state);
 
 /// False: no matching event after this position is in RemovedEvents.
 [[nodiscard]] bool may_have_removed(const StateView& state, const Selector& selector, Position after = {});

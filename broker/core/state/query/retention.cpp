@@ -161,8 +161,7 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   now_ms_ = now_ms;
   const Position old = too_old(limits_.age_ms);
   queue_old(now_ms, topics_max);
-  wire::RetainEntry due{
-      .time_ms = now_ms, .floors = {}, .claims_before = claims_due(old), .claims_before_ms = claims_due_ms()};
+  wire::RetainEntry due{.time_ms = now_ms, .floors = {}, .claims_before = {}, .claims_before_ms = claims_due_ms()};
   std::vector<TopicId> again;
   std::uint64_t inner_events = 0;
   while (topics_max > 0 && due.floors.size() < wire::kFloorsMax && packed_.size() < kPackedTopicsMax &&
@@ -180,7 +179,7 @@ std::optional<wire::RetainEntry> RetentionWatch::due(std::uint64_t now_ms, std::
   is_behind_ = next_of_all_ || !queue_.empty() || (!by_age_.empty() && by_age_.begin()->first <= now_ms);
   // The next look shows whether the proposal was committed, and whether there is more to remove.
   for (const TopicId topic : again) { changed(topic); }
-  const bool anything = !due.floors.empty() || due.claims_before != raft::Index{} || due.claims_before_ms != 0;
+  const bool anything = !due.floors.empty() || due.claims_before_ms != 0;
   return anything ? std::optional(std::move(due)) : std::nullopt;
 }
 
@@ -335,20 +334,10 @@ void RetentionWatch::look_behind_holes(TopicId topic) {
 
 std::uint64_t RetentionWatch::claims_due_ms() const {
   const std::uint64_t before_ms = aged_before_ms(limits_.age_ms);
-  const bool do_ids_last = state_.level() >= wire::Level::lasting_ids;
-  const std::uint64_t ended_ms = do_ids_last ? state_.topics().aged_before_ms() : state_.ids().claims_before_ms();
+  const std::uint64_t ended_ms = state_.topics().aged_before_ms();
   const bool is_time = before_ms >= ended_ms + std::max(limits_.age_ms / kClaimSteps, kClaimStepMsMin);
-  const bool is_in_log = do_ids_last && state_.ids().may_have_claims(ended_ms, before_ms);
+  const bool is_in_log = state_.ids().may_have_claims(ended_ms, before_ms);
   return is_time && (is_in_log || state_.built().has_claims(ended_ms, before_ms)) ? before_ms : 0;
-}
-
-raft::Index RetentionWatch::claims_due(Position old) const {
-  const auto claims = state_.ids().first_claims();
-  if (!claims || old <= state_.removed_to() || state_.level() >= wire::Level::lasting_ids) { return {}; }
-  // Log time never goes back along the log. So claims before the last event that is too old are even older. Later ones
-  // may be young.
-  const auto row = state_.events().index_of(old);
-  return row && *row > *claims ? *row : raft::Index{};
 }
 
 }  // namespace weir::broker

@@ -137,7 +137,6 @@ class RetentionWatch {
   void watch_age(TopicId topic, std::uint64_t time_ms, std::uint64_t age_ms);
   [[nodiscard]] Known& known(TopicId topic);
   [[nodiscard]] std::uint64_t claims_due_ms() const;
-  [[nodiscard]] raft::Index claims_due(Position old) const;
 
   RetentionLimits limits_;
   const StateView& state_;
