@@ -12,7 +12,7 @@ namespace weir::values {
 [[nodiscard]] std::size_t utf8_prefix(std::string_view text);
 /// Length in bytes of the well-formed character at the front of `text`; 0 if there is none.
 [[nodiscard]] std::size_t character_size(std::string_view text);
-/// Requires a scalar value: not a surrogate, at most 0x10FFFF.
+/// Requires at most 0x10FFFF. A surrogate gives three bytes that are not well-formed.
 void append_utf8(std::string& out, char32_t code_point);
 
 }  // namespace weir::values

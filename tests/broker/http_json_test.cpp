@@ -85,6 +85,21 @@ TEST(JsonCheck, OnlyAPayloadMayRepeatAName) {
   }
 }
 
+TEST(JsonCheck, OnlyADeclaredPayloadMayHaveALoneSurrogate) {
+  for (const std::string payload :
+       {R"("\ud83d")", R"("\udc00\ud800\ud83d\ude00\\ud800")", R"({"\ud83d":["a\udc00"]})"}) {
+    EXPECT_TRUE(check_json(payload, 64, JsonRole::payload)) << payload;
+    EXPECT_TRUE(check_json(R"({"publish":[{"data":)" + payload + R"(,"key":"k"}]})", 64)) << payload;
+    EXPECT_FALSE(check_json(payload, 64, JsonRole::untyped)) << payload;
+    EXPECT_FALSE(check_json(payload + R"(\ud83d)", 64, JsonRole::payload)) << payload;
+  }
+  for (const char* text : {R"({"id":"\ud83d"})", R"({"data":1,"\ud83d":1})", R"({"data":"\ud83d","key":"\udc00"})"}) {
+    const auto checked = check_json(text, 64);
+    ASSERT_FALSE(checked) << text;
+    EXPECT_TRUE(checked.error().text.contains("surrogate")) << checked.error();
+  }
+}
+
 TEST(JsonCheck, SaysWhere) {
   EXPECT_TRUE(check_json(R"({"a":tru})", 64).error().text.contains("byte")) << check_json(R"({"a":tru})", 64).error();
 }

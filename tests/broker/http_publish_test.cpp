@@ -126,7 +126,7 @@ TEST(Publish, WrongBodiesAreToldTheCauseAndTheWayOut) {
       {json, "{\"name\":\"M\xfcller\"}", "400 byte 10 is not UTF-8"},
       {json, "\xff\xfe{\0}\0"s, "UTF-16"},
       {json, "{\0\"\0a\0"s, "iconv -f UTF-16 -t UTF-8"},
-      {json, R"("\ud83d")", "400 not JSON at byte "},
+      {lines, R"({"id":"\ud83d","data":1})", "only a payload can have half of a surrogate pair"},
       {json, R"({"a":1}{"a":2})", R"(at byte 7 ('{"a":2}'): extra data)"},
       {json, R"({"a":1}{"a":2})", "to send many events, use application/x-ndjson"},
       {json, R"({"a":NaN})", "400 not JSON at byte 5 ('NaN}'): syntax error"},

@@ -161,7 +161,7 @@ TEST(PlainWebSocket, ARefusalRepeatsEachIdThatCanBeRead) {
     const std::string error = socket.next_text();
     return error.substr(0, error.find(R"("problem")")).substr(std::string_view(R"({"op":"error",)").size());
   };
-  EXPECT_EQ(ids_in_error(R"({"op":"pub","topic":"a","key":"k","data":"\ud83d","rid":1})"), R"("rid":1,)");
+  EXPECT_EQ(ids_in_error(R"({"op":"pub","topic":"a","key":"\ud83d","data":1,"rid":1})"), R"("rid":1,)");
   EXPECT_EQ(ids_in_error(R"({"op":"pub","topic":"a","data":{"n":NaN,"rid":9},"rid":2})"), R"("rid":2,)");
   EXPECT_EQ(ids_in_error(R"({"op":"sub","rid":3,"sid":4,"topic":"a)"), R"("rid":3,"sid":4,)");
   EXPECT_EQ(ids_in_error(R"({"rid":5,"data":)" + std::string(5000, '[') + std::string(5000, ']') + '}'), R"("rid":5,)");

@@ -123,7 +123,8 @@ Checked take_json_payload(EventInput& event, const JsonPayload& payload, std::si
     return std::unexpected("'data' must be a string if 'content_type' is not JSON; put bytes into 'data_base64'");
   }
   event.own_body = json_unquoted(*payload.data);
-  return {};
+  if (values::is_utf8(event.own_body)) { return {}; }
+  return std::unexpected("'data' is text by its type, and has " + std::string(kLoneSurrogate));
 }
 
 bool is_text_member(std::string_view name) {
@@ -286,7 +287,7 @@ std::expected<void, values::InputError> take_body(EventInput& event, std::string
   event.body = body;
   const std::string_view json = body.substr(values::mark_size(body));
   if (is_untyped(content_type)) {
-    if (check_json(json, json_depth_max, JsonRole::payload)) {
+    if (check_json(json, json_depth_max, JsonRole::untyped)) {
       event.content_type = kJson;
       event.body = json;
     } else {

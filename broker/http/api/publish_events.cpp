@@ -341,7 +341,8 @@ Added EventAdder::add_payloads() {
   if (Added begun = begin_several(); !begun) { return begun; }
   const std::string_view all = std::string_view(request_.body).substr(values::mark_size(request_.body));
   if (!has_lines && (is_json || type.empty())) {
-    const auto fault = find_json_fault(all, limits_.json_depth_max + 1, JsonRole::payload);
+    const auto fault =
+        find_json_fault(all, limits_.json_depth_max + 1, is_json ? JsonRole::payload : JsonRole::untyped);
     const bool is_array = json_kind(all) == JsonKind::array;
     const auto add_one = [this](std::string_view value, std::uint32_t number) {
       return add_payload(value, number, "application/json");
@@ -394,7 +395,8 @@ bool is_one_event(const PublishBody& body) {
     return payload_kind(type) == PayloadKind::binary;
   }
   const std::string_view json = std::string_view(body.request.body).substr(values::mark_size(body.request.body));
-  return !find_json_fault(json, body.limits.json_depth_max, JsonRole::payload) && json_kind(json) != JsonKind::array;
+  const JsonRole role = is_untyped(type) ? JsonRole::untyped : JsonRole::payload;
+  return !find_json_fault(json, body.limits.json_depth_max, role) && json_kind(json) != JsonKind::array;
 }
 
 Added add_body(EventAdder& adder, const PublishBody& body) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/http/text/json_text.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
 #include "values/percent.hpp"
 #include "values/secret.hpp"
@@ -254,6 +255,9 @@ std::expected<std::string, std::string> id_at(const SenderOptions& options, cons
       auto text = text_at(sent, place.steps);
       if (!text) {
         return std::unexpected("a name occurs twice on the way to " + place.text + ", which id_from names");
+      }
+      if (!values::is_utf8(*text)) {
+        return std::unexpected("the id at " + place.text + " has " + std::string(kLoneSurrogate));
       }
       part = *std::move(text);
     }

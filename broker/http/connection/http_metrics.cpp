@@ -41,6 +41,8 @@ std::string HttpMetrics::text() const {
     if (std::ranges::all_of(times.counts, [](std::uint64_t count) { return count == 0; })) { continue; }
     out.sample(label("route", requests.route), times);
   }
+  out.counter("weir_events_refused_total", "Events that requests with atomic=false have left out under a 200.",
+              events_refused.load(std::memory_order_relaxed));
   out.gauge("weir_http_backups", "Backups that are being written.", backups_open);
   out.gauge("weir_http_streams", "Open ndjson and SSE streams.", streams_open);
   out.gauge("weir_websockets", "Open WebSockets.", websockets_open);

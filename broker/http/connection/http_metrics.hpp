@@ -35,6 +35,7 @@ class HttpMetrics {
   Count holds_lost = 0;
   Count backups_open = 0;
   Count subscriptions_open = 0;
+  Count events_refused = 0;  ///< with atomic=false
 
   /// Labels have few values, whatever clients do (FAULTS 119): routes and status classes.
   [[nodiscard]] std::string text() const;

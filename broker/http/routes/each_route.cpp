@@ -14,6 +14,37 @@ namespace weir::broker::http {
 
 namespace {
 
+std::string_view topic_of_event(const PublishRequest& publish, std::size_t /*number*/) {
+  return publish.topic;
+}
+
+std::string_view topic_of_event(const BatchRequest& batch, std::size_t number) {
+  return batch.topics[number];
+}
+
+/// Many senders look only at the status, so only the operator can learn that events are missing. The log has no detail,
+/// which may quote a payload.
+template <class Parsed>
+void report_refused_events(Connection& connection, const Parsed& parsed, const EventOutcomes& outcomes) {
+  const auto is_refused = [](const EventOutcome& outcome) { return !outcome; };
+  const auto first = std::ranges::find_if(outcomes, is_refused);
+  if (first == outcomes.end()) { return; }
+  const auto count = static_cast<std::uint64_t>(std::count_if(first, outcomes.end(), is_refused));
+  connection.http().metrics().events_refused.fetch_add(count, std::memory_order_relaxed);
+  const Log* const log = connection.thread().log();
+  const auto left_out = log == nullptr ? std::nullopt : connection.thread().server().refused_event_lines.admit();
+  if (!left_out) { return; }
+  const Caller& caller = connection.visitor().caller();
+  log->warn("refused some events of a request with atomic=false",
+            {{"refused", count},
+             {"events", outcomes.size()},
+             {"topic", topic_of_event(parsed, static_cast<std::size_t>(first - outcomes.begin()))},
+             {"problem", problem_of(first->error()).type},
+             {"by", caller ? caller->name : "anybody"},
+             {"from", address_text(connection.session()->address())},
+             {"lines_left_out", *left_out}});
+}
+
 template <class Parsed>
 Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed, raft::Bytes valid,
                            TopicRefusal topic_refusal) {
@@ -29,6 +60,7 @@ Answer publish_and_respond(std::shared_ptr<Connection> connection, Parsed parsed
                       .timeout_ms = parsed.timeout_ms};
   const auto outcomes = co_await publish_each(connection->session(), std::move(publish));
   if (!outcomes) { co_return to_response(outcomes.error()); }
+  report_refused_events(*connection, parsed, *outcomes);
   thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
   const auto status = co_await thread->status();
   auto write = [&] { return each_response(parsed, *outcomes, status->epoch); };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/runtime/decimal.hpp"
+#include "broker/service/write/json_check.hpp"
 #include "values/hex.hpp"
 #include "values/json_slices.hpp"
 #include "values/little_endian.hpp"
@@ -124,7 +125,7 @@ std::size_t append_unescaped(std::string& out, std::string_view text) {
       return 2;
     case 'u': {
       const std::uint32_t unit = hex4(text.substr(2));
-      if (unit < 0xd800 || unit > 0xdfff) {
+      if (escaped_surrogate(text) != Surrogate::first || escaped_surrogate(text.substr(6)) != Surrogate::second) {
         values::append_utf8(out, unit);
         return 6;
       }

@@ -31,7 +31,8 @@ inline constexpr std::size_t kJsonListedMax = 65'537;
 [[nodiscard]] std::vector<JsonMember> json_members(std::string_view object);
 /// The first kJsonListedMax elements of a checked array. Requires json_kind(array) == array.
 [[nodiscard]] std::vector<std::string_view> json_elements(std::string_view array);
-/// The text of a checked string. Requires json_kind(string) == string.
+/// The text of a checked string. Requires json_kind(string) == string. It is UTF-8, unless the string is part of a
+/// payload and has a lone surrogate.
 [[nodiscard]] std::string json_unquoted(std::string_view string);
 /// A string without its quotes, or any other value as it stands.
 [[nodiscard]] inline std::string json_as_text(std::string_view value) {

@@ -42,7 +42,7 @@ constexpr std::string_view kBytesType = "application/octet-stream";
 [[nodiscard]] bool is_json(std::string_view body, std::size_t depth_max) {
   const std::size_t first = body.find_first_not_of(" \t\r\n");
   return first != std::string_view::npos && std::string_view("{[\"-0123456789tfn").contains(body[first]) &&
-         !find_json_fault(body, depth_max, JsonRole::payload);
+         !find_json_fault(body, depth_max, JsonRole::untyped);
 }
 
 /// MESSAGE_TOO_LARGE is for values only. Java's producer answers it by splitting the batch by size, so it would send a

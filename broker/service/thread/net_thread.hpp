@@ -50,7 +50,8 @@ struct ServiceState {
   RateLimiter rates;
   LogRate failure_lines;  ///< see audit.hpp
   LogRate denial_lines;
-  LogRate drop_lines;  ///< of WebSockets
+  LogRate drop_lines;                                        ///< of WebSockets
+  LogRate refused_event_lines{5, std::chrono::seconds{60}};  ///< a shipper may send a bad line with every request
   /// Begins at the time of day in µs, so that no number is used again after a restart.
   std::atomic<std::uint64_t> connection_numbers;
   std::vector<std::weak_ptr<NetThread>> threads;  ///< complete before a port is open

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/json/basic_parser_impl.hpp>
+#include <charconv>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -70,13 +71,19 @@ struct CheckHandler {
 
   enum class Container : std::uint8_t { array = 1, object = 2 };
 
-  explicit CheckHandler(JsonRole role) : payload_levels(role == JsonRole::payload ? 1 : 0) {}
+  explicit CheckHandler(JsonRole role) : payload_levels(role == JsonRole::envelope ? 0 : 1) {}
 
   DuplicateNames names;
   bool duplicate = false;
   std::vector<Container> open;  ///< outside payloads
   std::size_t payload_levels;   ///< those that are open in a payload
-  bool is_at_payload = false;   ///< the last name was that of one
+  bool is_at_payload = false;   ///< the last name was that of one, whose value has not ended
+
+  [[nodiscard]] bool is_in_payload() const { return is_at_payload || payload_levels > 0; }
+  bool end_scalar() {
+    is_at_payload = false;
+    return true;
+  }
 
   /// False: the container is part of a payload.
   bool enter(Container container) {
@@ -118,7 +125,7 @@ struct CheckHandler {
     return !duplicate;
   }
   bool on_string_part(View /*s*/, std::size_t /*n*/, Code& /*ec*/) { return true; }
-  bool on_string(View /*s*/, std::size_t /*n*/, Code& /*ec*/) { return true; }
+  bool on_string(View /*s*/, std::size_t /*n*/, Code& /*ec*/) { return end_scalar(); }
   bool on_key_part(View s, std::size_t /*n*/, Code& /*ec*/) {
     if (payload_levels == 0) { names.part({s.data(), s.size()}); }
     return true;
@@ -130,11 +137,11 @@ struct CheckHandler {
     return true;
   }
   bool on_number_part(View /*s*/, Code& /*ec*/) { return true; }
-  bool on_int64(std::int64_t /*i*/, View /*s*/, Code& /*ec*/) { return true; }
-  bool on_uint64(std::uint64_t /*u*/, View /*s*/, Code& /*ec*/) { return true; }
-  bool on_double(double /*d*/, View /*s*/, Code& /*ec*/) { return true; }
-  bool on_bool(bool /*b*/, Code& /*ec*/) { return true; }
-  bool on_null(Code& /*ec*/) { return true; }
+  bool on_int64(std::int64_t /*i*/, View /*s*/, Code& /*ec*/) { return end_scalar(); }
+  bool on_uint64(std::uint64_t /*u*/, View /*s*/, Code& /*ec*/) { return end_scalar(); }
+  bool on_double(double /*d*/, View /*s*/, Code& /*ec*/) { return end_scalar(); }
+  bool on_bool(bool /*b*/, Code& /*ec*/) { return end_scalar(); }
+  bool on_null(Code& /*ec*/) { return end_scalar(); }
   bool on_comment_part(View /*s*/, Code& /*ec*/) { return true; }
   bool on_comment(View /*s*/, Code& /*ec*/) { return true; }
 };
@@ -147,7 +154,56 @@ std::string excerpt(std::string_view rest) {
   return shown.empty() ? "" : " (" + values::quoted(shown) + ")";
 }
 
+/// Boost.JSON refuses lone surrogates, so it gets this in place of those that are allowed.
+constexpr std::string_view kStandIn = R"(\ufffd)";
+
+/// Where the next lone surrogate is escaped, or npos. `at` must not lie inside an escape.
+std::size_t find_lone_surrogate(std::string_view text, std::size_t at) {
+  while ((at = text.find('\\', at)) != std::string_view::npos) {
+    const Surrogate half = escaped_surrogate(text.substr(at));
+    if (half == Surrogate::none) {
+      at += 2;
+    } else if (half == Surrogate::first && escaped_surrogate(text.substr(at + kStandIn.size())) == Surrogate::second) {
+      at += 2 * kStandIn.size();
+    } else {
+      break;
+    }
+  }
+  return at;
+}
+
+struct ParsedPrefix {
+  std::size_t size = 0;
+  boost::system::error_code error = {};
+  bool ends_at_lone_surrogate = false;
+};
+
+ParsedPrefix parse_prefix(boost::json::basic_parser<CheckHandler>& parser, std::string_view text, JsonRole role) {
+  ParsedPrefix parsed;
+  while (true) {
+    const std::size_t end = std::min(find_lone_surrogate(text, parsed.size), text.size());
+    parsed.size += parser.write_some(end < text.size(), text.data() + parsed.size, end - parsed.size, parsed.error);
+    if (parsed.error || parser.done() || parsed.size < end || end == text.size()) { return parsed; }
+    const bool is_allowed = role != JsonRole::untyped && parser.handler().is_in_payload();
+    // Outside a string, the parser refuses this as it would any escape.
+    parser.write_some(true, kStandIn.data(), kStandIn.size(), parsed.error);
+    if (parsed.error || parser.done()) { return parsed; }
+    parsed.ends_at_lone_surrogate = !is_allowed;
+    if (!is_allowed) { return parsed; }
+    parsed.size += kStandIn.size();
+  }
+}
+
 }  // namespace
+
+Surrogate escaped_surrogate(std::string_view text) {
+  if (text.size() < kStandIn.size() || !text.starts_with("\\u")) { return Surrogate::none; }
+  // Fewer than four digits give a number below all surrogates.
+  std::uint16_t unit = 0;
+  std::from_chars(text.data() + 2, text.data() + kStandIn.size(), unit, 16);
+  if (unit < 0xd800 || unit > 0xdfff) { return Surrogate::none; }
+  return unit < 0xdc00 ? Surrogate::first : Surrogate::second;
+}
 
 std::optional<JsonFault> find_json_fault(std::string_view text, std::size_t depth_max, JsonRole role) {
   if (is_usual_json(text, depth_max)) { return std::nullopt; }
@@ -158,14 +214,17 @@ std::optional<JsonFault> parse_for_json_fault(std::string_view text, std::size_t
   boost::json::parse_options options;
   options.max_depth = depth_max;
   boost::json::basic_parser<CheckHandler> parser(options, role);
-  boost::system::error_code ec;
-  const std::size_t size = parser.write_some(false, text.data(), text.size(), ec);
+  auto [size, ec, ends_at_lone_surrogate] = parse_prefix(parser, text, role);
   if (!ec && size == text.size()) { return std::nullopt; }
   if (auto read = values::as_utf8(text); !read) { return JsonFault{JsonFaultKind::malformed, std::move(read.error())}; }
   const std::string at = "at byte " + std::to_string(size);
   if (parser.handler().duplicate) {
     return JsonFault{JsonFaultKind::malformed,
                      "not accepted as JSON: a name occurs twice in the object that ends " + at};
+  }
+  if (ends_at_lone_surrogate) {
+    return JsonFault{JsonFaultKind::malformed, "not accepted as JSON " + at + excerpt(text.substr(size)) +
+                                                   ": only a payload can have " + std::string(kLoneSurrogate)};
   }
   if (ec == boost::json::error::incomplete) {
     return JsonFault{JsonFaultKind::cut, text.empty() ? "not JSON: it is empty" : "not JSON: it ends inside a value"};

@@ -8,8 +8,8 @@
 namespace weir::broker {
 
 /// True only if parse_for_json_fault() finds no fault. False for all other texts, and for valid ones that have a
-/// repeated name, an escape in a name, an exponent of more than 4 digits, more than 128 levels, or more than 512 names
-/// in the objects that are open at one time.
+/// repeated name, a lone surrogate, an escape in a name, an exponent of more than 4 digits, more than 128 levels, or
+/// more than 512 names in the objects that are open at one time.
 [[nodiscard]] bool is_usual_json(std::string_view text, std::size_t depth_max);
 
 }  // namespace weir::broker

@@ -41,6 +41,19 @@ class OneBroker(Pushing):
         self.assertRegex(first.headers["webhook-id"], r"^msg_[0-9a-f]{32}$")
         self.assertEqual(sorted(collections.Counter(request.id for request in others).values()), [1, 2])
 
+    def test_a_payload_with_half_an_emoji_is_pushed_in_each_format(self) -> None:
+        payload = {"\udc00": "thanks \ud83d"}
+        self.publish([{"data": payload}])
+        plain, cloud = self.serve(lambda _: OK), self.serve(lambda _: OK)
+        self.push(plain.url)
+        self.wait_until_finished()
+        self.assertEqual(plain.requests[0].body, json.dumps(payload).encode())
+        self.name += "-ce"
+        self.publish([{"data": payload}])
+        self.push(cloud.url, "--format", "cloudevents")
+        self.wait_until_finished()
+        self.assertEqual(json.loads(cloud.requests[0].body)["data"], payload)
+
     def test_events_with_one_id_have_different_idempotency_keys(self) -> None:
         self.publish([{"id": "1", "source": source, "data": 1} for source in "ab"])
         endpoint = self.serve(lambda _: OK)

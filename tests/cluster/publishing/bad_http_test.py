@@ -193,7 +193,7 @@ class BadHttp(unittest.TestCase):
             b"NaN",
             b"{'a':1}",
             b'"\xff"',
-            b'"\\ud800"',
+            b'"\\ud80"',
             b"01",
         ]
         bad += [b"[1,]", b'{"a":1,}', b'"\x00"', b"[" * 65 + b"]" * 65, b"", b" "]

@@ -79,7 +79,7 @@ class NonAtomic(unittest.TestCase):
             (self.event("b", "x" * EVENT_BYTES), "too-large"),
             (self.event("b", json.loads("[" * 70 + "]" * 70)), "bad-request"),
             (self.event("b", float("nan")), "bad-request"),
-            (self.event("b", "\ud83d"), "bad-request"),
+            (self.event("b", 0, key="\ud83d"), "bad-request"),
             (7, "bad-request"),
             (self.event("b", 3), "stored"),
             (self.event("a", 2), "duplicate"),
@@ -97,6 +97,23 @@ class NonAtomic(unittest.TestCase):
         self.assertEqual([results[n]["problem"]["offset"] for n in (2, 13)], [1, 2])
         self.assertEqual([results[n]["problem"]["status"] for n in range(2, 7)], [422, 409, 400, 404, 413])
         self.assertFalse(any(one["problem"]["safe_to_retry"] for one in results if "problem" in one))
+
+    def test_events_that_are_left_out_are_counted_and_logged_at_a_bounded_rate(self):
+        with Cluster(1) as cluster:
+            (broker,) = cluster
+            path = "/v1/events/logs?atomic=false&lines=data&id_from=json:/id"
+            self.assertEqual(kinds(broker.client.request("POST", path, '{"id":1}', LINES)), ["stored"])
+            self.assertEqual(broker.metric("weir_events_refused_total"), 0)
+            for _ in range(20):
+                response = broker.client.request("POST", path, '{"id":1}\n{secret\n{"id":1,"n":2}', LINES)
+                self.assertEqual(kinds(response), ["duplicate", "bad-request", "id-reuse"])
+            self.assertEqual(kinds(batch(broker.client, [7])), ["bad-request"])
+            self.assertEqual(broker.metric("weir_events_refused_total"), 41)
+            broker.terminate()
+            lines = [line for line in broker.log_text().splitlines() if "atomic=false" in line]
+        self.assertIn(len(lines), range(5, 11))
+        self.assertIn("refused=2 events=3 topic=logs problem=bad-request", lines[0])
+        self.assertNotIn("secret", lines[0])
 
     def test_random_requests_end_like_their_events_sent_one_by_one(self):
         dice = random.Random(40)
