@@ -12,7 +12,8 @@
 
 namespace weir::broker::http {
 
-/// Frames the body in chunks for HTTP/1.1. For HTTP/1.0, closing the connection ends the body.
+/// Frames the body in chunks for HTTP/1.1. For HTTP/1.0, closing the connection ends the body, and a reset shows
+/// that it was cut short.
 ///
 /// A chunked body never comes with `Connection: close`, for which Node's fetch() takes a cut as the end of the body.
 class BodyWriter {
@@ -20,7 +21,9 @@ class BodyWriter {
   BodyWriter(std::shared_ptr<Connection> connection, std::shared_ptr<const Request> request)
       : connection_(std::move(connection)),
         request_(std::move(request)),
-        framing_(request_->version == Version::http_1_1 ? BodyFraming::chunked : BodyFraming::until_close) {}
+        framing_(request_->version == Version::http_1_1 ? BodyFraming::chunked : BodyFraming::until_close) {
+    if (framing_ == BodyFraming::until_close) { connection_->set_closing(Closing::reset); }
+  }
 
   [[nodiscard]] std::string head(const Response& response) const {
     return head_text(response, framing_, framing_ == BodyFraming::chunked ? After::keep_alive : After::close,
@@ -35,7 +38,10 @@ class BodyWriter {
   }
   /// The last bytes of the response, which the caller must write. Without them, the connection is closed.
   [[nodiscard]] std::string end() const {
-    if (framing_ != BodyFraming::chunked) { return {}; }
+    if (framing_ != BodyFraming::chunked) {
+      connection_->set_closing(Closing::orderly);
+      return {};
+    }
     connection_->note_stream_end();
     return request_->method == Method::head ? std::string{} : std::string(kLastChunk);
   }

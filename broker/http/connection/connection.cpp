@@ -1,5 +1,7 @@
 #include "broker/http/connection/connection.hpp"
 
+#include <sys/socket.h>
+
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -135,6 +137,12 @@ asio::awaitable<bool> Connection::write(std::string bytes, std::size_t sent) {
   }
   deadline_ = Clock::time_point::max();
   co_return true;
+}
+
+void Connection::set_closing(Closing closing) {
+  // Not by set_option(): Asio would undo that when it destroys the socket.
+  const ::linger option{.l_onoff = closing == Closing::reset ? 1 : 0, .l_linger = 0};
+  ::setsockopt(stream_.socket().native_handle(), SOL_SOCKET, SO_LINGER, &option, sizeof option);
 }
 
 asio::awaitable<void> Connection::linger() {

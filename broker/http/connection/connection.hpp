@@ -26,6 +26,9 @@ enum class ReadEnd : std::uint8_t { more = 1, closed = 2, timed_out = 3 };
 /// How a connection to a port that speaks HTTPS begins. `plain`: the client has sent something else than a handshake.
 enum class Opening : std::uint8_t { encrypted = 1, plain = 2, failed = 3 };
 
+/// `reset` tells the client that it has not got everything, and discards what was not sent yet.
+enum class Closing : std::uint8_t { orderly = 1, reset = 2 };
+
 class Connection : public Client, public std::enable_shared_from_this<Connection> {
  public:
   Connection(boost::asio::ip::tcp::socket socket, std::shared_ptr<ClientSession> session,
@@ -57,6 +60,8 @@ class Connection : public Client, public std::enable_shared_from_this<Connection
   void note_stream_end() { has_stream_ended_ = true; }
   /// Whether that was noted since the last call.
   [[nodiscard]] bool take_stream_end() { return std::exchange(has_stream_ended_, false); }
+  /// How the socket is closed from now on, also by the kernel if this process dies.
+  void set_closing(Closing closing);
   /// Closes the sending side and discards what the client still sends, so that no reset destroys the last answer.
   boost::asio::awaitable<void> linger();
   /// For a connection that ends between two requests: an encrypted one would otherwise look as if it had been cut.
