@@ -22,6 +22,8 @@ enum class Reason : std::uint8_t {
   stale_member = 11,
   passes_events = 12,
   more_topics = 13,  ///< a group differs only in that it reads more than was named
+  needs_partition = 14,
+  needs_http_1_1 = 15,
 };
 
 }  // namespace weir::values

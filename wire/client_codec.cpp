@@ -1,4 +1,5 @@
 // ClientMessage as bytes. Encoders write the large part, an entry, only once; the decoder reads it in place.
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -57,6 +58,13 @@ std::vector<Number> numbers_of(const flatbuffers::Vector<std::uint64_t>* vector,
   return numbers;
 }
 
+std::vector<std::uint32_t> partitioned_of(const flatbuffers::Vector<std::uint32_t>* vector, Rules& rules) {
+  if (vector == nullptr) { return {}; }
+  std::vector<std::uint32_t> numbers(vector->begin(), vector->end());
+  rules.that(std::ranges::is_sorted(numbers), "partitioned: ascending");
+  return numbers;
+}
+
 /// The view shares the message's owner.
 std::expected<PublishView, Error> nested(const raft::Bytes& data, const flatbuffers::Vector<std::uint8_t>& vector) {
   const auto begin = static_cast<std::size_t>(vector.Data() - data.data());
@@ -99,6 +107,7 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& /*data*/, const fb
   }
   ack.offsets = numbers_of<Offset>(table.offset(), rules, "offset: below 2^62");
   if (table.partition() != nullptr) { ack.partitions.assign(table.partition()->begin(), table.partition()->end()); }
+  ack.partitioned = partitioned_of(table.partitioned(), rules);
   rules.that(ack.offsets.size() == ack.partitions.size(), "offset, partition: both or neither");
   if (!rules.hold()) { return rules.error(); }
   for (auto& [event, original] : ack.duplicates) {
@@ -117,7 +126,8 @@ std::expected<ClientMessage, Error> decode(const raft::Bytes& data, const fbs::E
                         .first_offsets = numbers_of<Offset>(table.first_offset(), rules, "first_offset: below 2^62"),
                         .positions = numbers_of<Position>(table.position(), rules, "position: below 2^62"),
                         .offsets = numbers_of<Offset>(table.offset(), rules, "offset: below 2^62"),
-                        .entry = *std::move(entry)};
+                        .entry = *std::move(entry),
+                        .partitioned = partitioned_of(table.partitioned(), rules)};
   if (!rules.hold()) { return rules.error(); }
   rules.that(message.first_offsets.size() == message.entry.topics().size(), "first_offset: one per topic");
   const bool even = table.position() == nullptr && table.offset() == nullptr;
@@ -161,9 +171,10 @@ void append_ack(std::string& out, const AckMessage& ack) {
   const auto first_offsets = ack.first_offsets.empty() ? 0 : create_numbers(builder, ack.first_offsets);
   const auto offsets = ack.offsets.empty() ? 0 : create_numbers(builder, ack.offsets);
   const auto partitions = ack.partitions.empty() ? 0 : builder.CreateVector(ack.partitions);
+  const auto partitioned = ack.partitioned.empty() ? 0 : builder.CreateVector(ack.partitioned);
   finish(builder, out, fbs::ClientBody::Ack,
          fbs::CreateAck(builder, ack.rid, ack.time_ms, ack.first_position.value, first_offsets, duplicates, offsets,
-                        partitions)
+                        partitions, partitioned)
              .Union());
 }
 
@@ -175,8 +186,10 @@ void append_events(std::string& out, const EventsMessage& events) {
   const auto offsets = uneven ? create_numbers(builder, events.offsets) : 0;
   const auto positions = uneven ? create_numbers(builder, events.positions) : 0;
   const auto first_offsets = create_numbers(builder, events.first_offsets);
+  const auto partitioned = events.partitioned.empty() ? 0 : builder.CreateVector(events.partitioned);
   finish(builder, out, fbs::ClientBody::Events,
-         fbs::CreateEvents(builder, events.sid, events.first_position.value, first_offsets, positions, offsets, entry)
+         fbs::CreateEvents(builder, events.sid, events.first_position.value, first_offsets, positions, offsets, entry,
+                           partitioned)
              .Union());
 }
 

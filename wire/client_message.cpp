@@ -2,15 +2,37 @@
 #include "wire/client_message.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "raft/check.hpp"
 #include "wire/rules.hpp"
 
 namespace weir::wire {
+namespace {
+
+/// `events`: one for each event of `entry`.
+template <class Event>
+std::vector<std::uint32_t> partitioned_topics(const PublishView& entry, std::span<const Event> events) {
+  std::set<std::uint32_t> numbers;
+  for (std::uint32_t ordinal = 0; ordinal < events.size(); ++ordinal) {
+    if (events[ordinal].has_partitions) { numbers.insert(entry.topic_number(ordinal)); }
+  }
+  return {numbers.begin(), numbers.end()};
+}
+
+/// The reverse.
+template <class Event>
+void mark_partitioned(const PublishView& entry, const std::vector<std::uint32_t>& topics, std::vector<Event>& events) {
+  for (std::uint32_t ordinal = 0; !topics.empty() && ordinal < events.size(); ++ordinal) {
+    events[ordinal].has_partitions = std::ranges::binary_search(topics, entry.topic_number(ordinal));
+  }
+}
+
+}  // namespace
 
 AckMessage ack_of(std::uint64_t rid, const PublishView& request, std::span<const EventResult> results) {
   WEIR_CHECK(results.size() == request.event_count());
-  AckMessage ack{.rid = rid};
+  AckMessage ack{.rid = rid, .partitioned = partitioned_topics(request, results)};
   std::vector<bool> seen(request.topics().size());
   for (std::uint32_t event = 0; event < results.size(); ++event) {
     const EventResult& result = results[event];
@@ -58,6 +80,7 @@ std::expected<std::vector<EventResult>, Error> results_of(const AckMessage& ack,
     position = position.next();
   }
   if (duplicate != ack.duplicates.end()) { return malformed("Ack: a duplicate that the request does not have"); }
+  mark_partitioned(request, ack.partitioned, results);
   if (ack.offsets.empty() && ack.partitions.empty()) { return results; }
   if (ack.offsets.size() != results.size() || ack.partitions.size() != results.size()) {
     return malformed("Ack: one offset and partition per event of the request");
@@ -72,6 +95,7 @@ std::expected<std::vector<EventResult>, Error> results_of(const AckMessage& ack,
 EventsMessage events_message(std::uint64_t sid, PublishView entry, std::span<const PlacedEvent> placed) {
   WEIR_CHECK(!placed.empty() && placed.size() == entry.event_count());
   EventsMessage message{.sid = sid, .first_position = placed.front().position, .entry = std::move(entry)};
+  message.partitioned = partitioned_topics(message.entry, placed);
   message.first_offsets.resize(message.entry.topics().size());
   std::vector<Offset> next(message.first_offsets.size());
   std::vector<bool> seen(message.first_offsets.size());
@@ -109,6 +133,7 @@ std::vector<PlacedEvent> placed_events(const EventsMessage& message) {
     offset = offset.next();
     position = position.next();
   }
+  mark_partitioned(message.entry, message.partitioned, placed);
   return placed;
 }
 

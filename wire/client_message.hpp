@@ -45,6 +45,7 @@ struct AckMessage {
   // --- per event of the request; both are empty if all lie in partition 0
   std::vector<Offset> offsets{};
   std::vector<std::uint16_t> partitions{};
+  std::vector<std::uint32_t> partitioned{};  ///< the numbers of the topics that have several partitions, ascending
   friend bool operator==(const AckMessage&, const AckMessage&) = default;
 };
 
@@ -55,6 +56,7 @@ struct EventsMessage {
   std::vector<Position> positions{};    ///< empty: they rise by one
   std::vector<Offset> offsets{};        ///< empty: they rise by one within each topic
   PublishView entry;
+  std::vector<std::uint32_t> partitioned{};  ///< as in AckMessage
 };
 
 // NOLINTEND(readability-redundant-member-init)
@@ -82,6 +84,7 @@ void append_events(std::string& out, const EventsMessage& events);
 struct PlacedEvent {
   Offset offset;
   Position position;
+  bool has_partitions = false;  ///< its topic has several
   friend bool operator==(const PlacedEvent&, const PlacedEvent&) = default;
 };
 /// `placed`: one for each event of `entry`, at least one, with ascending positions. `entry` is sent unchanged.

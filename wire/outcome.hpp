@@ -34,6 +34,8 @@ struct EventResult {
   std::uint64_t time_ms = 0;
   Storing storing = Storing::stored;
   std::uint16_t partition = 0;  ///< to which the offset belongs
+  /// Its topic has several. The node that the client asked fills it in, so it is never sent to a peer.
+  bool has_partitions = false;
   friend bool operator==(const EventResult&, const EventResult&) = default;
 
   [[nodiscard]] bool is_duplicate() const {
@@ -42,7 +44,8 @@ struct EventResult {
   [[nodiscard]] bool is_scheduled() const { return storing >= Storing::scheduled; }
   /// What a retry gets.
   [[nodiscard]] EventResult as_duplicate() const {
-    return {offset, position, time_ms, is_scheduled() ? Storing::scheduled_before : Storing::duplicate, partition};
+    return {offset,    position,      time_ms, is_scheduled() ? Storing::scheduled_before : Storing::duplicate,
+            partition, has_partitions};
   }
 };
 
@@ -122,6 +125,9 @@ struct Refused {
   /// events.
   bool names_no_event = false;
   values::Reason reason = values::Reason::none;
+  // --- of id_reuse: as in EventResult
+  std::uint16_t partition = 0;
+  bool has_partitions = false;
   friend bool operator==(const Refused&, const Refused&) = default;
 };
 

@@ -51,10 +51,11 @@ struct OutcomeEncoder {
   Encoded operator()(const Refused& refused) const {
     const auto size = std::min(refused.detail.size(), kDetailBytesMax);
     const auto detail = builder.CreateString(refused.detail.data(), size);
-    return {fbs::Outcome::Refused, fbs::CreateRefused(builder, static_cast<fbs::RefusalKind>(refused.kind),
-                                                      refused.event, refused.offset.value, detail,
-                                                      refused.names_no_event, static_cast<std::uint8_t>(refused.reason))
-                                       .Union()};
+    return {
+        fbs::Outcome::Refused,
+        fbs::CreateRefused(builder, static_cast<fbs::RefusalKind>(refused.kind), refused.event, refused.offset.value,
+                           detail, refused.names_no_event, static_cast<std::uint8_t>(refused.reason), refused.partition)
+            .Union()};
   }
   Encoded operator()(const TopicChanged& changed) const {
     std::vector<fbs::SettingInForce> settings;
@@ -159,7 +160,8 @@ Refused decode_outcome(const fbs::Refused& table, Rules& rules) {
           .offset = Offset{table.offset()},
           .detail = std::string(detail),
           .names_no_event = table.names_no_event(),
-          .reason = static_cast<values::Reason>(table.reason())};
+          .reason = static_cast<values::Reason>(table.reason()),
+          .partition = table.partition()};
 }
 
 TopicChanged decode_outcome(const fbs::TopicChanged& table, Rules& rules) {

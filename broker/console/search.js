@@ -181,7 +181,7 @@ export class Search {
   /** @param {{partition?: number, offset: number}} wanted @returns {Promise<Page>} */
   async event(wanted) {
     if (!this.isOneTopic) throw new Error("An offset belongs to one topic: choose it first.");
-    this.partition = String(wanted.partition ?? 0);
+    this.partition = String(wanted.partition ?? "");
     const {lines} = await this.#page(String(wanted.offset), "desc", "");
     const isFound = lines.length > 0 && JSON.parse(lines[0]).offset === wanted.offset;
     const which = this.filtered.length > 0 ? ` with this ${list(this.filtered)}` : "";

@@ -10,10 +10,10 @@ const kShort = new Intl.NumberFormat("en", {maximumFractionDigits: 1});
 export const count = (number) => (number === null || number === undefined ? "–" : kWhole.format(number));
 
 /**
- * 41,229 in partition 0, and 3:41,229 in partition 3
+ * 41,229, or 3:41,229 in partition 3 of several
  * @param {{partition?: number, offset?: number | null}} event
  */
-export const offsetOf = ({partition, offset}) => (partition ? `${partition}:` : "") + count(offset);
+export const offsetOf = ({partition, offset}) => (partition === undefined ? "" : `${partition}:`) + count(offset);
 
 /**
  * Reads an offset as the console writes it, or with other separators. Null if the text is none.

@@ -6,6 +6,8 @@
 
 #include "broker/core/consensus/configuration.hpp"
 #include "broker/core/node_parts.hpp"
+#include "broker/core/state/query/partitioning.hpp"
+#include "broker/core/state/tables/schedule/envelope.hpp"
 #include "raft/check.hpp"
 
 namespace weir::broker {
@@ -168,6 +170,28 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message messag
 void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace) {
   for (const auto& feature : parts_->features) { feature->intercept(request, timeout_ms, done); }
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
+}
+
+void Node::mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome) const {
+  const Topics& topics = parts_->state.topics();
+  if (!topics.has_partitioned()) { return; }
+  auto* const refused = std::get_if<wire::Refused>(&outcome);
+  if (refused != nullptr && refused->kind == wire::RefusalKind::id_reuse && refused->event < events.event_count()) {
+    refused->has_partitions = broker::has_partitions(topics, destination(events, refused->event));
+  }
+  auto* const published = std::get_if<wire::Published>(&outcome);
+  if (published == nullptr || published->results.size() != events.event_count()) { return; }
+  std::string_view last_name;
+  bool is_partitioned = false;
+  for (std::uint32_t ordinal = 0; ordinal < events.event_count(); ++ordinal) {
+    const std::string_view name = destination(events, ordinal);
+    if (std::exchange(last_name, name) != name) { is_partitioned = broker::has_partitions(topics, name); }
+    published->results[ordinal].has_partitions = is_partitioned;
+  }
+}
+
+bool Node::has_partitions(const std::string& topic) const {
+  return broker::has_partitions(parts_->state.topics(), topic);
 }
 
 void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {

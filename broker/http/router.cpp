@@ -46,6 +46,7 @@ constexpr auto kDescribingHeaders = std::to_array<KnownHeader>({
     {"Weir-Epoch"},
     {"Weir-Event-Id"},
     {"Weir-First"},
+    {"Weir-More"},
     {"Weir-Next"},
     {"Weir-Node"},
     {"Weir-Partition"},

@@ -30,7 +30,11 @@ Failure reused_id_failure(const wire::Refused& refused) {
   if (failure.detail.empty()) {
     failure.detail = "this id was stored with " + std::string(kSomeDifference) + " at offset " + std::to_string(offset);
   }
-  return refused.names_no_event ? failure : std::move(failure).with("offset", offset);
+  if (refused.names_no_event) { return failure; }
+  if (refused.partition != 0 || refused.has_partitions) {
+    failure.facts.push_back({"partition", std::uint64_t{refused.partition}});
+  }
+  return std::move(failure).with("offset", offset);
 }
 
 }  // namespace

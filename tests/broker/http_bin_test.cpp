@@ -262,6 +262,23 @@ TEST(WebSocketBin, AnAckHasThePartitionAndOffsetOfEachEvent) {
   EXPECT_EQ(places, (std::vector<std::string>{"1:0", "2:0", "1:1", "2:1", "1:0"}));
 }
 
+TEST(WebSocketBin, PartitionZeroIsToldFromATopicWithoutPartitions) {
+  const TestBroker broker;
+  ASSERT_EQ(ask(broker, "PUT /v1/topics/orders", {}, R"({"partitions":3})").status, 201U);
+  BinSocket socket(broker);
+  // Kafka's hash puts the key "f" into partition 0 of 3.
+  const raft::Bytes request = request_of({{.topic = "plain"}, {.key = "f"}});
+  socket.publish(1, request);
+  const auto results = socket.results(1, request);
+  EXPECT_FALSE(results.at(0).has_partitions);
+  EXPECT_TRUE(results.at(1).has_partitions);
+  socket.send_text(R"({"op":"sub","sid":1,"topic":"*","from":"earliest"})");
+  ASSERT_TRUE(socket.next_text().contains("subscribed"));
+  const auto placed = wire::placed_events(socket.next_message<wire::EventsMessage>());
+  EXPECT_FALSE(placed.at(0).has_partitions);
+  EXPECT_TRUE(placed.at(1).has_partitions);
+}
+
 TEST(WebSocketBin, OtherContentUnderAKnownIdIsRefused) {
   const TestBroker broker;
   BinSocket socket(broker);

@@ -73,7 +73,7 @@ TEST(Replay, ProgramsThatPageGetPages) {
   EXPECT_EQ(ask(broker, "GET /v1/events/a?wait=1s").header("weir-next"), "1000");
   EXPECT_EQ(member(ask(broker, "GET /v1/events/a", "Accept: application/json\r\n").body, "next"), "1000");
   TestClient old(broker.port());
-  old.send("GET /v1/events/a HTTP/1.0\r\nHost: localhost\r\n\r\n");
+  old.send("GET /v1/events/a?limit=1000 HTTP/1.0\r\nHost: localhost\r\n\r\n");
   EXPECT_THAT(old.read_until("\r\n\r\n"), AllOf(HasSubstr("Weir-Next: 1000\r\n"), HasSubstr("Content-Length: ")));
 }
 

@@ -152,8 +152,10 @@ class Finding(CommandCase):
         self.browser.wait_for_text(".tail [role=status]", "^3 events with this id")
         self.assertEqual(sorted(self.browser.run(SHOWN)), [0, 30, 60])
         self.find("Find by id", "gone")
-        self.browser.wait_for_text(".tail [role=status]", "with this id, at offset .* was removed")
+        self.browser.wait_for_text(".tail [role=status]", "with this id, at offset 0:.* was removed")
         self.browser.fill("[aria-label='Find by id']", "")
+        self.find("From", "1")
+        self.browser.wait_for_text(".tail [role=status]", "has several partitions")
         self.find("From", "1:0")
         self.browser.wait_for_text(".tail [role=status]", "Only partition 1 is shown")
 

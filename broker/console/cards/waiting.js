@@ -84,7 +84,7 @@ const cursorOf = (range) => range.first_cursor ?? range.cursor;
 /** @param {Waiting} range */
 function nameOf({topic, partition, offset, cursor}) {
   if (topic === undefined) return `up to ${cursor}`;
-  return `${topic}, ${partition ? `partition ${partition}, ` : ""}offset ${offset}`;
+  return `${topic}, ${partition === undefined ? "" : `partition ${partition}, `}offset ${offset}`;
 }
 
 /** @param {Group} group */

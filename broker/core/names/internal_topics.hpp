@@ -21,6 +21,9 @@ inline constexpr std::string_view kReplayPrefix = "$replay/";
 inline constexpr std::string_view kIncarnationName = "$incarnation";
 /// No topic either. A write of copies names RemovedEvents::last_entry as it was before they were read.
 inline constexpr std::string_view kLastRemovalName = "$removal";
+/// No topic either. The client has named the partition of the next expectation, whose name does not show that if it is
+/// 0.
+inline constexpr std::string_view kPartitionName = "$partition";
 
 /// Sorts behind all of their names, and before all others.
 inline constexpr std::string_view kBehindInternal = "%";

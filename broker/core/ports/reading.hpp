@@ -185,6 +185,7 @@ struct ReadEvent {
   Offset offset;
   Position position;
   std::uint64_t time_ms = 0;
+  bool has_partitions = false;  ///< its topic has several now
   [[nodiscard]] wire::EventView view() const { return entry->event(ordinal); }
 };
 

@@ -30,6 +30,7 @@ struct Retraction {
   std::vector<std::uint64_t> offsets = {};
   std::vector<std::uint64_t> positions = {};  ///< one for each offset
   RetractionMark mark = {};
+  bool has_partitions = false;  ///< only in what a reader gets: the topic has several now
 };
 
 }  // namespace weir::broker

@@ -163,6 +163,7 @@ void LiveRouter::add_events(const std::shared_ptr<const AppliedRun>& run, const 
     Wanted& wanted = wanted_[topic];
     event.position = std::exchange(next, next.next());
     event.offset = std::exchange(wanted.next_offset, wanted.next_offset.next());
+    event.has_partitions = entry.topics[topic].has_partitions;
     event.body_bytes = columns.body.size(event.ordinal);
     for (std::size_t i = wanted.first; i < wanted.end; ++i) { distribute(*matches_[i], event, entry.topics[topic]); }
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/reading/read_page.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
 
@@ -63,7 +64,7 @@ void LiveSource::describe_events(const DecodedEntry& entry, AppliedEntry& descri
     const std::string_view whole = values::whole_topic(name);
     topic = {.has_events = true,
              .has_holes = topics.has_holes() && topics[*id].has_holes,
-             .has_partitions = topics.has_partitioned() && topics.partition_count(whole) > 1,
+             .has_partitions = has_partitions(topics, whole),
              .first_offset = part->first_offset,
              .lifecycle = lifecycle_of(topics, whole == name ? id : topics.find(whole))};
   }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/query/removed_search.hpp"
 #include "values/partition_name.hpp"
 
@@ -21,6 +22,17 @@ namespace {
   const Position forgotten = std::min(topics.forgotten().to(selector), topics.created_after(*name));
   const auto found = topics.find(*name);
   return found && topics[*found].expired ? std::max(forgotten, topics[*found].removed_to) : forgotten;
+}
+
+/// Most events follow one of the same topic, and then need no lookup.
+void mark_partitioned_events(const Topics& topics, std::vector<ReadEvent>& events) {
+  std::string_view last_name;
+  bool is_partitioned = false;
+  for (ReadEvent& event : events) {
+    const std::string_view name = event.entry->topic(event.ordinal);
+    if (std::exchange(last_name, name) != name) { is_partitioned = has_partitions(topics, name); }
+    event.has_partitions = is_partitioned;
+  }
 }
 
 }  // namespace
@@ -100,6 +112,7 @@ ReadBatch ReadPage::finish() {
   batch_.last_loss = state_.topics().last_loss();
   batch_.has_holes = names_topic_with_holes(state_.topics(), selector_);
   batch_.spans_partitions = selector_.single_topic() && !state_.topics().names_partitions(selector_);
+  if (state_.topics().has_partitioned()) { mark_partitioned_events(state_.topics(), batch_.events); }
   if (next().baseline.is_state) {
     batch_.complete_at = std::max(state_.packs().replaced_to(), state_.tables().removed_events.replaced_to());
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/state/query/partitioning.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -118,7 +119,9 @@ void add_retractions(const StateView& state, const Selector& selector, const Rea
       return is_due ? take_back_content(from, batch) : end_batch_at(row.mark.at, batch);
     }
     batch.next.told = row.mark;
-    if (is_wanted) { bytes += retraction_text_bytes(batch.retractions.emplace_back(row)); }
+    if (!is_wanted) { continue; }
+    batch.retractions.emplace_back(row).has_partitions = has_partitions(state.topics(), row.topic);
+    bytes += retraction_text_bytes(row);
   }
 }
 

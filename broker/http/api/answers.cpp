@@ -20,7 +20,7 @@ void append_place(JsonObject& object, std::string& out, const wire::EventResult&
     object.text_or_null("id", id);
     return;
   }
-  append_partition(object, result.partition);
+  append_partition(object, shown_partition(result.partition, result));
   object.number("offset", result.offset.value).number("position", result.position.value);
   object.raw("cursor", "\"");
   append_cursor(out, epoch, result.position);
@@ -39,7 +39,9 @@ Response single_response(const PublishRequest& publish, const wire::EventResult&
   tally.add(result);
   Response response{.status = tally.status(), .content_type = "application/json"};
   if (!result.is_scheduled()) { response.add_header("Weir-Offset", std::to_string(result.offset.value)); }
-  if (result.partition != 0) { response.add_header("Weir-Partition", std::to_string(result.partition)); }
+  if (!result.is_scheduled() && shown_partition(result.partition, result)) {
+    response.add_header("Weir-Partition", std::to_string(result.partition));
+  }
   if (result.is_duplicate()) { response.add_header("Weir-Duplicate", "true"); }
   response.body = result_json(result, publish.topic, publish.ids.front(), epoch);
   response.body += '\n';
@@ -147,7 +149,7 @@ void append_line_result(std::string& json, const wire::EventResult& result, std:
   if (result.is_scheduled()) {
     append_scheduled(object, result);
   } else {
-    append_partition(object, result.partition);
+    append_partition(object, shown_partition(result.partition, result));
     object.number("offset", result.offset.value).number("position", result.position.value);
   }
   object.text_or_null("id", id);

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "broker/core/names/topic.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/api/batch_marker.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/expectation.hpp"
@@ -146,7 +147,7 @@ Taken add_expectations(wire::PublishBuilder& builder, std::string_view value) {
     if (auto checked = check_topic(topic.name); !checked) { return refuse("expect: " + checked.error()); }
     if (json_kind(topic.value) != JsonKind::object) { return refuse(std::string(kForm)); }
     std::optional<std::uint64_t> next;
-    std::expected<std::uint16_t, std::string> partition = 0;
+    std::expected<std::optional<std::uint16_t>, std::string> partition;
     for (const JsonMember& member : json_members(topic.value)) {
       if (member.name == "partition") {
         partition = parse_partition(member.value);
@@ -157,7 +158,7 @@ Taken add_expectations(wire::PublishBuilder& builder, std::string_view value) {
       }
     }
     if (!next || !partition) { return refuse(partition ? std::string(kForm) : "expect: " + partition.error()); }
-    builder.expect(values::partition_name(topic.name, *partition), Offset{*next});
+    expect_next(builder, topic.name, *partition, Offset{*next});
   }
   return {};
 }
@@ -289,7 +290,7 @@ std::expected<BatchRequest, Failure> build_batch(const std::vector<JsonMember>& 
   if (tagged && std::ranges::adjacent_find(batch.topics, std::not_equal_to()) != batch.topics.end()) {
     return refuse("If-Match and If-None-Match are for a batch of one topic; use 'expect' in the body");
   }
-  if (tagged) { expect_end(builder, batch.topics.front(), *tagged); }
+  if (tagged) { expect_end(builder, batch.topics.front(), std::nullopt, *tagged); }
   for (const auto& commit : commits) {
     builder.commit({.group = commit.group, .lease = commit.lease, .position = commit.to});
   }

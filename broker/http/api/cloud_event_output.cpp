@@ -130,7 +130,7 @@ void append_payload(JsonObject& object, std::string& out, const wire::EventView&
 
 void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent& event, std::string_view epoch,
                           const CursorContext& context) {
-  const ShownEvent shown = shown_event(event.view());
+  const ShownEvent shown = shown_event(event);
   const wire::EventView& view = shown.view;
   const std::string cursor = format_cursor(epoch, event.position);
   const auto time = valid_attribute(view, "ce-time");
@@ -144,7 +144,7 @@ void append_cloud_members(JsonObject& object, std::string& out, const ReadEvent&
   append_extensions(object, view);
   // Attributes have only numbers of 32 bits, so an offset is a string.
   object.text("weirtopic", view.topic).text("weiroffset", std::to_string(event.offset.value));
-  if (shown.partition != 0) { object.text("weirpartition", std::to_string(shown.partition)); }
+  if (shown.partition) { object.text("weirpartition", std::to_string(*shown.partition)); }
   object.text("weircursor", format_cursor(epoch, event.position, context));
   append_mark_attributes(object, shown.marks);
   append_payload(object, out, view);

@@ -76,7 +76,7 @@ void append_event_members(JsonObject& object, std::string& out, const ReadEvent&
     append_cloud_members(object, out, event, shape.epoch, shape.context);
     return;
   }
-  const ShownEvent shown = shown_event(event.view());
+  const ShownEvent shown = shown_event(event);
   const wire::EventView& view = shown.view;
   object.text("topic", view.topic);
   append_partition(object, shown.partition);

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/api/entity_tag.hpp"
 
 namespace weir::broker::http {
@@ -55,8 +56,9 @@ ParsedEnd parse_expectation(const Request& request, const Query& query, std::str
   return end_of_tags(*match, epoch);
 }
 
-void expect_end(wire::PublishBuilder& builder, std::string_view partition, const wire::ExpectedEnd& end) {
-  builder.expect(partition, end.next);
+void expect_end(wire::PublishBuilder& builder, std::string_view topic, std::optional<std::uint16_t> partition,
+                const wire::ExpectedEnd& end) {
+  expect_next(builder, topic, partition, end.next);
   if (end.incarnation) { builder.expect(kIncarnationName, Offset{end.incarnation->value}); }
 }
 

@@ -34,10 +34,10 @@ CauseText cause_text(LossCause cause) {
   return {.name = "unknown", .phrase = "deleted with the topic or removed by retention"};
 }
 
-void add_topic_facts(std::vector<Fact>& facts, std::string_view name) {
-  const auto [topic, partition] = values::split_partition(name);
+void add_topic_facts(std::vector<Fact>& facts, const Gap& gap) {
+  const auto [topic, partition] = values::split_partition(gap.topic);
   facts.push_back({"topic", std::string(topic)});
-  if (partition != 0) { facts.push_back({"partition", std::uint64_t{partition}}); }
+  if (shown_partition(partition, gap)) { facts.push_back({"partition", std::uint64_t{partition}}); }
 }
 
 std::vector<Fact> missing_facts(const Gap& gap) {
@@ -45,7 +45,7 @@ std::vector<Fact> missing_facts(const Gap& gap) {
     return {{"from_position", gap.positions->from.value}, {"to_position", gap.positions->to.value}};
   }
   std::vector<Fact> facts;
-  add_topic_facts(facts, gap.topic);
+  add_topic_facts(facts, gap);
   facts.push_back({"from", gap.from.value});
   facts.push_back({"to", gap.to.value});
   return facts;
@@ -56,7 +56,7 @@ std::vector<Fact> gap_facts(const Gap& gap) {
   std::vector<Fact> facts;
   if (!gap.positions) { facts.push_back({"first", gap.to.value + 1}); }
   facts.push_back({"missing", missing_facts(gap)});
-  add_topic_facts(facts, gap.topic);
+  add_topic_facts(facts, gap);
   facts.push_back({"cause", std::string(cause_text(gap.cause).name)});
   return facts;
 }
@@ -101,7 +101,7 @@ std::string gap_members(const Gap& gap, std::string_view epoch) {
 
 std::string removed_members(std::string_view topic, LossCause cause) {
   std::vector<Fact> facts;
-  add_topic_facts(facts, values::whole_topic(topic));
+  facts.push_back({"topic", std::string(values::whole_topic(topic))});
   facts.push_back({"cause", std::string(cause_text(cause).name)});
   return facts_json(facts);
 }
@@ -121,12 +121,13 @@ std::string notice_members(const RetractionNotice& notice, std::string_view epoc
   const Retraction& what = notice.what;
   std::string json;
   JsonObject object(json);
-  append_topic(object, what.topic);
   if (what.kind == Retraction::Kind::events) {
+    append_topic(object, what.topic, what);
     object.raw("offsets", list_of(what.offsets)).raw("positions", list_of(what.positions));
   } else {
     const bool has_expired = what.kind == Retraction::Kind::expired_topic;
-    object.text("cause", cause_text(has_expired ? LossCause::expired : LossCause::deleted).name);
+    object.text("topic", what.topic)
+        .text("cause", cause_text(has_expired ? LossCause::expired : LossCause::deleted).name);
   }
   object.text_or_null("cursor", notice.after ? format_cursor(epoch, *notice.after, notice.context) : "");
   return json.substr(1);

@@ -38,7 +38,7 @@ std::string waiting_json(const GroupInfo& group, const std::vector<std::optional
     JsonObject object(json);
     if (const std::optional<ReadEvent> first = i < firsts.size() ? firsts[i] : std::nullopt) {
       const wire::EventView event = first->view();
-      append_topic(object, event.topic);
+      append_topic(object, event.topic, *first);
       object.number("offset", first->offset.value).text_or_null("id", event.id);
       const bool is_text = values::is_utf8(event.key);
       object.text_or_null("key", is_text ? event.key : "");
@@ -83,7 +83,7 @@ std::string group_settings_json(const GroupInfo& group) {
 std::string passed_json(const PassedEvent& event) {
   std::string json;
   JsonObject object(json);
-  append_topic(object, event.topic);
+  append_topic(object, event.topic, event);
   object.number("offset", event.offset.value).end();
   return json;
 }
@@ -97,7 +97,7 @@ void append_result(std::string& json, const wire::EventResult& result, std::stri
   if (result.is_scheduled()) { return append_result_json(json, result, topic, id, epoch); }
   JsonObject object(json);
   object.text("topic", topic);
-  append_partition(object, result.partition);
+  append_partition(object, shown_partition(result.partition, result));
   // A repeated batch may contain events that retention has removed since; their place is unknown.
   const bool is_known = result.position != Position{};
   object.number_or_null("offset", is_known ? std::optional(result.offset.value) : std::nullopt);
@@ -282,14 +282,16 @@ std::string plan_json(const GroupPlan& plan) {
 
 Failure passes_event(const std::string& group, const PassedEvent& event) {
   const std::string topic(values::whole_topic(event.topic));
-  return Failure{.kind = FailureKind::conflict,
-                 .detail = "group '" + group + "' is already past retained events of '" + topic + "', such as offset " +
-                           std::to_string(event.offset.value) +
-                           ", and would never deliver them; nothing was changed: give that topic a group of its own, "
-                           "or accept this with \"skip\":true",
-                 .reason = values::Reason::passes_events}
-      .with("topic", topic)
-      .with("offset", event.offset.value);
+  const auto partition = shown_partition(values::split_partition(event.topic).number, event);
+  Failure failure{.kind = FailureKind::conflict,
+                  .detail = "group '" + group + "' is already past retained events of '" + topic +
+                            "', such as offset " + std::to_string(event.offset.value) +
+                            ", and would never deliver them; nothing was changed: give that topic a group of its own, "
+                            "or accept this with \"skip\":true",
+                  .reason = values::Reason::passes_events};
+  failure.facts.push_back({"topic", topic});
+  if (partition) { failure.facts.push_back({"partition", std::uint64_t{*partition}}); }
+  return std::move(failure).with("offset", event.offset.value);
 }
 
 std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::string_view epoch) {

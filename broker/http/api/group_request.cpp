@@ -182,9 +182,11 @@ std::expected<void, Failure> take_settings(GroupPut& put, GroupMembers settings)
     if (put.change.start != wire::GroupStart::keep) {
       return refuse("a PUT has only one of 'from', 'cursor' and 'offset'");
     }
-    const auto partition = parse_partition(settings.contains("partition") ? settings["partition"] : "0");
-    if (!partition) { return refuse(partition.error()); }
-    place->partition = *partition;
+    if (settings.contains("partition")) {
+      const auto partition = parse_partition(settings["partition"]);
+      if (!partition) { return refuse(partition.error()); }
+      place->partition = *partition;
+    }
     put.from = *std::move(place);
   }
   return {};

@@ -47,7 +47,7 @@ inline constexpr std::uint32_t kMaxDeliveriesMax = 1000;
 struct EventPlace {
   Offset offset;
   std::string topic;  ///< empty = the only one that the group reads
-  std::uint16_t partition = 0;
+  std::optional<std::uint16_t> partition = {};
 };
 
 struct GroupPut {

@@ -70,6 +70,8 @@ constexpr auto kReasonNames = std::to_array<ReasonName>({
     {.reason = values::Reason::latest_of_key, .name = "latest-of-key"},
     {.reason = values::Reason::stale_member, .name = "stale"},
     {.reason = values::Reason::more_topics, .name = "more-topics"},
+    {.reason = values::Reason::needs_partition, .name = "needs-partition"},
+    {.reason = values::Reason::needs_http_1_1, .name = "needs-http-1.1"},
     {.reason = values::Reason::passes_events, .name = "passes-events"},
     {.reason = values::Reason::unknown_route, .name = "unknown-route"},
     {.reason = values::Reason::unknown_op, .name = "unknown-op"},

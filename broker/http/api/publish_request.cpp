@@ -18,9 +18,10 @@ namespace weir::broker::http {
 
 namespace {
 
-std::expected<std::uint16_t, std::string> expected_partition(const Query& query, bool expects) {
+std::expected<std::optional<std::uint16_t>, std::string> expected_partition(const Query& query, bool expects) {
   const auto text = query.get("partition");
-  if (!text || expects) { return parse_partition(text.value_or("0")); }
+  if (!text) { return std::nullopt; }
+  if (expects) { return parse_partition(*text); }
   return std::unexpected("partition goes with expect; an event's own partition follows from its key or id");
 }
 
@@ -121,7 +122,7 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
     if (*expected_next) { return std::unexpected(bad_request("a batch without events cannot expect an offset")); }
     return publish;
   }
-  if (*expected_next) { expect_end(builder, values::partition_name(topic, *partition), **expected_next); }
+  if (*expected_next) { expect_end(builder, topic, *partition, **expected_next); }
   auto events = builder.finish_view();
   if (!events) { return std::unexpected(too_large(std::move(events.error().text))); }
   publish.events = *std::move(events);

@@ -33,7 +33,7 @@ struct PublishRequest {
   Atomic atomic = Atomic::yes;
   Ack ack = Ack::quorum;
   std::optional<Offset> expected_next;
-  std::uint16_t expected_partition = 0;
+  std::optional<std::uint16_t> expected_partition;
   std::uint32_t timeout_ms = 0;
   bool wants_200 = false;  ///< in place of any other status of success
 

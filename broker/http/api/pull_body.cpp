@@ -30,10 +30,10 @@ void add_shown_marks(Response& response, const ShownMarks& marks) {
 }  // namespace
 
 void PullBody::add_octets(const ReadEvent& event) {
-  const ShownEvent shown = shown_event(event.view());
+  const ShownEvent shown = shown_event(event);
   const wire::EventView& view = shown.view;
   text_ = view.body;
-  if (shown.partition != 0) { exact_.add_header("Weir-Partition", std::to_string(shown.partition)); }
+  if (shown.partition) { exact_.add_header("Weir-Partition", std::to_string(*shown.partition)); }
   exact_.add_header("Weir-Offset", std::to_string(event.offset.value));
   exact_.add_header("Weir-Position", std::to_string(event.position.value));
   exact_.add_header("Weir-Time", format_time(event.time_ms));
@@ -96,6 +96,7 @@ void PullBody::finish(Response& response, const End& end) {
   object.raw("events", "[");
   response.body += text_;
   response.body += ']';
+  append_partition(object, end.partition);
   object.number_or_null("next", end.next.transform([](Offset offset) { return offset.value; }));
   object.text_or_null("cursor", end.cursor).raw("up_to_date", end.up_to_date ? "true" : "false");
   if (end.is_stale) { object.raw("stale", "true"); }

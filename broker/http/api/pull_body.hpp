@@ -27,8 +27,9 @@ class PullBody {
   [[nodiscard]] std::string take_text() { return std::move(text_); }
 
   struct End {
-    std::string_view cursor;     ///< empty if no cursor tells where to continue
-    std::optional<Offset> next;  ///< only for a single topic
+    std::string_view cursor;                      ///< empty if no cursor tells where to continue
+    std::optional<Offset> next;                   ///< only for a single topic
+    std::optional<std::uint16_t> partition = {};  ///< of `next`, if the topic has several
     bool up_to_date = false;
     bool is_stale = false;
   };

@@ -1,7 +1,6 @@
 #include "broker/http/api/read_query.hpp"
 
 #include <algorithm>
-#include <tuple>
 
 #include "broker/http/api/group_request.hpp"
 #include "broker/http/api/publish_request.hpp"
@@ -78,10 +77,7 @@ Taken take_mode(ReadQuery& plan, const Request& request, const Query& query, Tra
   plan.implies_until_last = plan.format == Format::sse || plan.mode == Mode::long_poll;
   const bool has_lines = plan.format == Format::ndjson || plan.format == Format::text;
   const bool has_pages = query.get("limit") || query.get("max_bytes");
-  // In HTTP/1.0, only a Content-Length lets the client tell a complete body from one that was cut off.
-  if (plan.mode == Mode::pull && has_lines && !has_pages && request.version == Version::http_1_1) {
-    plan.mode = Mode::replay;
-  }
+  if (plan.mode == Mode::pull && has_lines && !has_pages) { plan.mode = Mode::replay; }
   return {};
 }
 
@@ -151,9 +147,6 @@ Taken take_range(ReadQuery& plan, const Request& request, const Query& query, st
     }
     plan.from = from_cursor(*cursor);
     plan.left = cursor->left;
-    // The stream began with an offset, and so in the first partition.
-    const bool is_of_first = from && parse_unsigned(*from) && plan.single_topic() && !query.get("partition");
-    if (is_of_first) { std::ignore = take_partition(plan, "0"); }
   } else if (from) {
     auto parsed = parse_from(*from, now_ms);
     if (!parsed) { return refuse(std::move(parsed.error())); }

@@ -105,7 +105,8 @@ bool is_plain_value(std::string_view value) {
 
 ShownEvent shown_event(wire::EventView stored) {
   const auto [topic, partition] = values::split_partition(stored.topic);
-  ShownEvent shown{.view = std::move(stored), .partition = partition};
+  ShownEvent shown{.view = std::move(stored)};
+  if (partition != 0) { shown.partition = partition; }
   shown.view.topic = topic;
   std::vector<wire::Header>& headers = shown.view.headers;
   auto kept = headers.begin();
@@ -131,14 +132,20 @@ ShownEvent shown_event(wire::EventView stored) {
   return shown;
 }
 
+ShownEvent shown_event(const ReadEvent& event) {
+  ShownEvent shown = shown_event(event.view());
+  shown.partition = shown_partition(shown.partition.value_or(0), event);
+  return shown;
+}
+
 void append_topic(JsonObject& object, std::string_view name) {
   const auto [topic, partition] = values::split_partition(name);
   object.text("topic", topic);
-  append_partition(object, partition);
+  if (partition != 0) { append_partition(object, partition); }
 }
 
-void append_partition(JsonObject& object, std::uint32_t partition) {
-  if (partition != 0) { object.number("partition", partition); }
+void append_partition(JsonObject& object, std::optional<std::uint16_t> partition) {
+  if (partition) { object.number("partition", *partition); }
 }
 
 Failure no_partition(std::string_view name) {

@@ -11,9 +11,11 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/ports/reading.hpp"
 #include "broker/http/api/shown_marks.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/failure.hpp"
+#include "values/partition_name.hpp"
 #include "wire/event.hpp"
 
 namespace weir::broker::http {
@@ -26,18 +28,31 @@ struct ShownEvent {
   /// Its topic has no partition. Of its headers, the last of each name is left, if that is a token in lower case with a
   /// plain value.
   wire::EventView view;
-  std::uint16_t partition = 0;
+  std::optional<std::uint16_t> partition = {};  ///< see shown_partition()
   std::string created = {};  ///< a time, or milliseconds if they are none; empty = no producer has set one
   bool has_empty_key = false;
   bool lacks_headers = false;  ///< some are left out
   ShownMarks marks = {};
 };
 [[nodiscard]] ShownEvent shown_event(wire::EventView stored);
+[[nodiscard]] ShownEvent shown_event(const ReadEvent& event);
+
+/// The partition that a response names beside an offset: none if the topic has only one.
+/// `of`: a ReadEvent, an EventResult or the like, which tells whether its topic has several.
+template <class Placed>
+[[nodiscard]] std::optional<std::uint16_t> shown_partition(std::uint16_t number, const Placed& of) {
+  return number != 0 || of.has_partitions ? std::optional(number) : std::nullopt;
+}
 
 /// Writes `topic` and, unless it is 0, `partition`. `name`: values::partition_name.
 void append_topic(JsonObject& object, std::string_view name);
-/// Writes nothing for partition 0.
-void append_partition(JsonObject& object, std::uint32_t partition);
+void append_partition(JsonObject& object, std::optional<std::uint16_t> partition);
+/// Writes `topic`, and `partition` as shown_partition() decides.
+template <class Placed>
+void append_topic(JsonObject& object, std::string_view name, const Placed& of) {
+  const values::PartitionName split = values::split_partition(name);
+  append_partition(object.text("topic", split.topic), shown_partition(split.number, of));
+}
 [[nodiscard]] Failure no_partition(std::string_view name);
 
 /// Writes the member `name` if the bytes are UTF-8, else `name`_base64.

@@ -54,7 +54,7 @@ R"json({
 "broker": {
   "subscribed": {"summary": "The subscription is active", "payload": {"type": "object", "required": ["op", "sid", "cursor", "node"], "properties": {
     "op": {"const": "subscribed"}, "rid": {"type": "integer"}, "sid": {"type": "integer"}, "cursor": {"type": ["string", "null"]}, "node": {"type": "string"},
-    "partition": {"type": "integer", "description": "If one partition among several is read. Name it when you resume by cursor."}
+    "partition": {"type": "integer", "description": "If the `sub` has named one partition among several."}
   }}},
   "event": {"summary": "An event", "payload": {"type": "object", "required": ["op", "sid", "topic", "offset", "position", "cursor", "id", "time"], "properties": {
     "op": {"const": "event"}, "sid": {"type": "integer"}, "topic": {"type": "string"}, "offset": {"type": "integer"}, "position": {"type": "integer"},

@@ -4,7 +4,7 @@ R"json({
     "title": {"type": "string"}, "status": {"type": "integer"}, "detail": {"type": "string"},
     "safe_to_retry": {"type": "boolean", "description": "Whether the same request can be sent again."},
     "retry_after_ms": {"type": "integer"},
-    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "latest-of-key", "stale", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
+    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "latest-of-key", "needs-http-1.1", "needs-partition", "stale", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
     "name": {"type": "string", "description": "The parameter or member that is unknown."},
     "control": {"const": "problem", "description": "In the last line of a stream."},
     "error": {"type": "string", "description": "401 and 403: the error code of RFC 6750, as in `WWW-Authenticate`."},
@@ -21,7 +21,7 @@ R"json({
     "first": {"type": "integer", "description": "`gap`: the first offset that is left."},
     "missing": {"$ref": "#/components/schemas/Missing"}, "topic": {"type": "string"}, "partition": {"$ref": "#/components/schemas/Partition"}, "cause": {"$ref": "#/components/schemas/GapCause"}
   }},
-  "Partition": {"type": "integer", "minimum": 0, "maximum": 999, "description": "The partition to which the offset belongs. Responses leave out 0."},
+  "Partition": {"type": "integer", "minimum": 0, "maximum": 999, "description": "The partition to which the offset belongs. Requests need it, and responses have it, if the topic has several."},
   "Created": {"type": ["string", "integer", "null"], "description": "The producer's time, as Kafka's clients set it. Milliseconds since 1970 where it is no time of the years 1970 to 9999."},
   "KeyBytes": {"type": ["string", "null"], "description": "In place of `key`, if the key is empty or not UTF-8."},
   "RawHeaders": {"type": ["array", "null"], "description": "All headers in their order, if `headers` cannot hold them.", "items": {"type": "object", "properties": {
@@ -72,7 +72,7 @@ R"json({
   }},
   "Page": {"type": "object", "required": ["events", "next", "cursor", "up_to_date"], "properties": {
     "events": {"type": "array", "items": {"$ref": "#/components/schemas/Event"}},
-    "next": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]}, "up_to_date": {"type": "boolean"},
+    "partition": {"$ref": "#/components/schemas/Partition"}, "next": {"type": ["integer", "null"]}, "cursor": {"type": ["string", "null"]}, "up_to_date": {"type": "boolean"},
     "stale": {"const": true, "description": "With `consistency=stale`: this node may lack acknowledged events."}
   }},
   "CloudEvent": {"type": "object", "required": ["specversion", "id", "source", "type"], "additionalProperties": true, "properties": {
@@ -162,10 +162,10 @@ R"json({
     "keep": {"type": ["string", "array", "null"], "items": {"type": "string"}}
   }},
   "Topic": {"type": "object", "required": ["topic", "first_offset", "next_offset", "events", "settings"], "properties": {
-    "topic": {"type": "string"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"},
+    "topic": {"type": "string"}, "partition": {"const": 0, "description": "If there are several: that of the two offsets."}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"},
     "closed": {"const": true}, "delayed": {"type": "integer", "description": "How many delayed events wait, if any."},
     "kafka_name": {"type": ["string", "null"], "description": "`null`: Kafka cannot spell the name."},
-    "published": {"type": "integer", "description": "With several partitions: the sum of their next offsets. The two offsets above are those of partition 0."},
+    "published": {"type": "integer", "description": "With several partitions: the sum of their next offsets."},
     "partitions": {"type": "array", "description": "If there are several. Not in a list of topics.", "items": {"type": "object", "properties": {
       "partition": {"type": "integer"}, "first_offset": {"type": "integer"}, "next_offset": {"type": "integer"}, "events": {"type": "integer"}, "bytes": {"type": "integer"}
     }}},

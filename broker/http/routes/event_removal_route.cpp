@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/core/names/topic.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
@@ -132,11 +133,9 @@ boost::asio::awaitable<Decision> require_one_partition(std::shared_ptr<NetThread
                                                        std::uint32_t timeout_ms) {
   const auto passed = co_await pass_barrier(thread, timeout_ms);
   if (!passed) { co_return passed; }
-  const auto known = co_await thread->gateway().call(&Node::topic, topic);
-  if (!known || known->partitions.size() <= 1) { co_return Decision{}; }
-  co_return refuse("topic '" + topic +
-                   "' has several partitions, each with its own offsets; name the partition, by partition= or, in a "
-                   "command, as PARTITION:OFFSET");
+  const bool is_partitioned = co_await thread->gateway().call(&Node::has_partitions, topic);
+  if (!is_partitioned) { co_return Decision{}; }
+  co_return std::unexpected(failure_of(needs_partition(topic), Retry::unsafe));
 }
 
 Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {

@@ -121,11 +121,15 @@ std::optional<Failure> refuse_offset(Offset offset, const std::string& topic, co
 
 /// Finds the position before the event, as a group's cursor is one for all topics.
 asio::awaitable<std::expected<Position, Failure>> position_before(std::shared_ptr<NetThread> thread, std::string topic,
-                                                                  std::uint16_t partition, Offset offset) {
-  const auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, partition)}});
+                                                                  std::optional<std::uint16_t> partition,
+                                                                  Offset offset) {
+  const auto selector = std::make_shared<const Selector>(Selector{{Pattern::partition(topic, partition.value_or(0))}});
   const From from = FromOffset{offset};
   const auto start = co_await thread->gateway().call(&Node::start_read, *selector, from);
   if (!start) { co_return std::unexpected(failure_of(start.error())); }
+  if (!partition && start->partitions > 1) {
+    co_return std::unexpected(failure_of(needs_partition(topic), Retry::unsafe));
+  }
   if (auto refused = refuse_offset(offset, selector->patterns.front().text(), *start)) {
     co_return std::unexpected(*std::move(refused));
   }

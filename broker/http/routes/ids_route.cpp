@@ -78,6 +78,14 @@ std::expected<IdRequest, Failure> parse_id_request(const Request& request, std::
   return parsed;
 }
 
+boost::asio::awaitable<wire::Claimed> mark_partitioned(std::shared_ptr<NetThread> thread, std::string topic,
+                                                       wire::Claimed claimed) {
+  if (claimed.state == wire::ClaimState::published_before) {
+    claimed.original.has_partitions = co_await thread->gateway().call(&Node::has_partitions, std::move(topic));
+  }
+  co_return claimed;
+}
+
 /// Carries out what the request asks, on the leader.
 Answer write_claim(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto& thread = connection->thread_ptr();
@@ -87,7 +95,10 @@ Answer write_claim(std::shared_ptr<Connection> connection, SharedRequest request
   if (!parsed) { co_return to_response(parsed.error()); }
   const Written written = co_await write_for(*connection, parsed->claim, parsed->timeout_ms);
   if (!written) { co_return to_response(written.error()); }
-  const wire::Outcome& outcome = *written;
+  wire::Outcome outcome = *written;
+  if (auto* const claimed = std::get_if<wire::Claimed>(&outcome)) {
+    *claimed = co_await mark_partitioned(thread, parsed->claim.topic, *claimed);
+  }
   const auto status = co_await thread->status();
   Response response = claim_response(parsed->claim, outcome, status->epoch);
   add_write_headers(response, *status);
@@ -109,10 +120,11 @@ Answer id_find_route(std::shared_ptr<Connection> connection, SharedRequest reque
   if (!*found || is_over(**found, wall_clock_ms())) {
     co_return to_response(not_found("this id is not stored; after a 504, that proves nothing: publish again"));
   }
+  const wire::Claimed claimed = co_await mark_partitioned(thread, parsed->claim.topic, **found);
   const auto status = co_await thread->status();
   Response response{.content_type = "application/json"};
   response.add_header("Weir-Node", node_header(*status));
-  response.body = claim_json(parsed->claim, **found, status->epoch) + '\n';
+  response.body = claim_json(parsed->claim, claimed, status->epoch) + '\n';
   co_return response;
 }
 

@@ -70,8 +70,13 @@ WriteContent take_events(PublishRequest& publish) {
 /// ack=none: nobody waits for the outcome.
 Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishRequest publish,
                               std::shared_ptr<const NodeStatus> status) {
-  if (connection->session()->is_restricted()) {
-    // Such a caller must receive its 403 or 429, and must learn nothing about the ids of other sources.
+  // Only apply can tell whether an offset without its partition comes with a retry, which is not refused.
+  bool lacks_partition = false;
+  if (publish.expected_next && !publish.expected_partition) {
+    lacks_partition = co_await connection->thread().gateway().call(&Node::has_partitions, publish.topic);
+  }
+  // A restricted caller must receive its 403 or 429, and must learn nothing about the ids of other sources.
+  if (lacks_partition || connection->session()->is_restricted()) {
     const Written written = co_await write_for(*connection, take_events(publish), publish.timeout_ms);
     if (!written) { co_return to_response(written.error()); }
     if (!std::holds_alternative<wire::Refused>(*written)) { co_return accepted(*status); }
@@ -80,7 +85,7 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
   const bool is_lone = publish.shape == Shape::single && !publish.ids.front().empty();
   UnacknowledgedPublish asked{.topic = std::move(publish.topic),
                               .expected_next = publish.expected_next,
-                              .expected_partition = publish.expected_partition,
+                              .expected_partition = publish.expected_partition.value_or(0),
                               .lone_event = is_lone ? std::optional(publish.events->bytes()) : std::nullopt};
   const auto refused = co_await certain_refusal(connection->thread_ptr(), std::move(asked));
   if (refused) { co_return to_response(*refused); }

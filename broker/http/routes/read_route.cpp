@@ -90,12 +90,19 @@ Response finished_pull(const Request& request, const HttpSubscription& subscript
   Response response{.status = no_content ? 204U : 200U};
   if (!page.cursor.empty()) { response.add_header("Weir-Cursor", page.cursor); }
   if (single) { response.add_header("Weir-Next", std::to_string(page.next.value)); }
+  const auto partition = subscription.partition();
+  // The exact bytes of an event come with its own partition.
+  if (partition && (nothing || subscription.rendering().format != Format::octets)) {
+    response.add_header("Weir-Partition", std::to_string(*partition));
+  }
+  if (page.behind || !(page.up_to_date || delivery.is_complete())) { response.add_header("Weir-More", "true"); }
   response.add_header("Weir-Applied", std::to_string(subscription.applied().value));
   if (delivery.is_closed()) { response.add_header("Weir-Closed", "true"); }
   response.add_header("Weir-Node", node_header(status));
   if (no_content) { return response; }
   body.finish(response, {.cursor = page.cursor,
                          .next = single ? std::optional(page.next) : std::nullopt,
+                         .partition = partition,
                          .up_to_date = page.up_to_date,
                          .is_stale = request.is_stale});
   return response;
@@ -139,6 +146,14 @@ Answer pull(std::shared_ptr<Connection> connection, SharedRequest request,
   co_return finished_pull(*request, *subscription, body, *page, *status);
 }
 
+/// In HTTP/1.0, only a Content-Length tells a complete body from one that was cut off, and a transfer knows none.
+Failure transfer_needs_chunks() {
+  return bad_request(
+      {values::Reason::needs_http_1_1,
+       "these events exceed one page, and HTTP/1.0 cannot show whether a longer response is complete; "
+       "use HTTP/1.1 (in nginx: proxy_http_version 1.1), or read pages with limit= and from=after:CURSOR"});
+}
+
 /// Reads the first page before anything is written, so that an error can still be the answer. A replay that ends with
 /// this page becomes an ordinary response.
 Answer pull_then_stream(std::shared_ptr<Connection> connection, SharedRequest request,
@@ -150,6 +165,10 @@ Answer pull_then_stream(std::shared_ptr<Connection> connection, SharedRequest re
   if (plan.mode == Mode::replay && subscription->delivery().finished() && !page->behind) {
     const auto status = co_await connection->thread().status();
     co_return finished_pull(*request, *subscription, body, *page, *status);
+  }
+  if (plan.mode == Mode::replay && request->version == Version::http_1_0) {
+    co_return to_response(page->behind ? gap_failure(*page->behind->gap, subscription->epoch())
+                                       : transfer_needs_chunks());
   }
   StreamBeginning beginning{.text = body.take_text(), .behind = std::move(page->behind)};
   co_await serve_stream(connection, request, subscription, std::move(beginning));
@@ -220,6 +239,9 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
     response.add_header("Weir-Next", std::to_string(start.next_offset.value));
     response.add_header("ETag", format_etag(subscription.epoch(), start.next_offset, start.incarnation));
   }
+  if (const auto partition = subscription.partition()) {
+    response.add_header("Weir-Partition", std::to_string(*partition));
+  }
   response.add_header("Weir-Cursor", format_cursor(subscription.epoch(), start.last_position));
   if (start.lifecycle.is_closed()) { response.add_header("Weir-Closed", "true"); }
   response.add_header("Weir-Epoch", subscription.epoch());
@@ -233,10 +255,10 @@ constexpr Operation kReadOperation{
     .handle = read_route,
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
-  "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
+  "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now; beyond one page, that needs HTTP/1.1. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
   "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "removals", "only_key", "only_header", "only_source", "data", "missing", "consistency", "min_position", "timeout",
     "accept_of_read", "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
-  "headers": ["Weir-Cursor", "Weir-Next", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
+  "headers": ["Weir-Cursor", "Weir-Next", "Weir-More", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {
       "application/json": {"schema": {"$ref": "#/components/schemas/Page"}},
@@ -259,7 +281,7 @@ constexpr Operation kHeadOperation{
     .description = R"json({
   "summary": "Get the end of a topic, in headers",
   "parameters": ["partition", "consistency", "missing", "min_position", "timeout"],
-  "headers": ["Weir-First", "Weir-Next", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "Weir-Closed", "ETag"],
+  "headers": ["Weir-First", "Weir-Next", "Weir-Partition", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "Weir-Closed", "ETag"],
   "responses": {"200": {"description": "Weir-First and Weir-Next are the first and the next offset; ETag is for If-Match."}},
   "problems": [404, 406]
 })json",

@@ -136,7 +136,9 @@ void StreamBody::append_step(std::string& out, const Step& step) const {
 
 void StreamBody::fail(const Feed& /*feed*/, const Failure& failure) {
   // Otherwise the client resumes on another node after its last event.
-  failure.kind == FailureKind::bucket_unavailable ? end_with(failure) : end(Ending::cut);
+  const bool is_same_on_all =
+      failure.kind == FailureKind::bucket_unavailable || failure.kind == FailureKind::bad_request;
+  is_same_on_all ? end_with(failure) : end(Ending::cut);
 }
 
 /// A replay has no heartbeats, and so cannot tell whether its client is still there. It waits for the bucket only as

@@ -30,7 +30,9 @@ std::string topic_json(const TopicInfo& topic, const wire::SenderSettings& sende
   const Defaults& defaults = thread.senders().defaults;
   std::string json;
   JsonObject object(json);
-  object.text("topic", topic.name).number("first_offset", topic.first_offset.value);
+  object.text("topic", topic.name);
+  if (!topic.partitions.empty()) { object.number("partition", 0); }
+  object.number("first_offset", topic.first_offset.value);
   object.number("next_offset", topic.next_offset.value).number("events", retained_events(topic));
   object.text_or_null("last_time", topic.last_time_ms == 0 ? std::string{} : format_time(topic.last_time_ms));
   const KafkaConfigs configs = thread.kafka_configs()->of(topic.name);

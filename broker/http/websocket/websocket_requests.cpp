@@ -1,6 +1,7 @@
 // What a WebSocket client asks for besides subscriptions, with which token, and the responses.
 #include <utility>
 
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/http/websocket/websocket_session.hpp"
 #include "broker/http/websocket/ws_bin.hpp"
@@ -9,7 +10,6 @@
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/barrier.hpp"
 #include "broker/service/session/offload.hpp"
-#include "values/partition_name.hpp"
 
 namespace weir::broker::http {
 
@@ -124,13 +124,13 @@ void WebSocket::handle(const WsPublish& operation) {
   ClientSession::Done done = responder(operation.receipt);
   if (holds_) { done = holds_->follow(operation, std::move(done)); }
   const WriteOptions options{.timeout_ms = thread_->limits().publish_timeout_ms};
-  if (!operation.expected || operation.expected_partition == 0) {
+  if (!operation.expected || !operation.expected_partition) {
     session_->publish(operation.event.view(), operation.expected, options, std::move(done));
     return;
   }
   wire::PublishBuilder builder;
   builder.add(operation.event.view());
-  builder.expect(values::partition_name(operation.event.topic, operation.expected_partition), *operation.expected);
+  expect_next(builder, operation.event.topic, operation.expected_partition, *operation.expected);
   session_->write(builder.finish().value_or(raft::Bytes{}), options, std::move(done));
 }
 

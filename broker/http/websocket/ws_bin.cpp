@@ -85,7 +85,7 @@ bool is_whole_entry(std::span<const ReadEvent> events) {
 void append_entry(std::string& out, std::uint64_t sid, std::span<const ReadEvent> events) {
   std::vector<wire::PlacedEvent> placed;
   placed.reserve(events.size());
-  for (const ReadEvent& event : events) { placed.push_back({event.offset, event.position}); }
+  for (const ReadEvent& event : events) { placed.push_back({event.offset, event.position, event.has_partitions}); }
   wire::PublishView entry = is_whole_entry(events) ? *events.front().entry : copy_out(events);
   wire::append_events(out, wire::events_message(sid, std::move(entry), placed));
 }

@@ -172,7 +172,8 @@ WsOperation parse_pub(const Frame& frame, const HttpLimits& limits) {
     if (!next) { return frame.refuse(bad_request("'expect' must be an offset")); }
     expected = Offset{*next};
   }
-  const auto partition = parse_partition(expected ? frame.raw("partition").value_or("0") : "0");
+  std::expected<std::optional<std::uint16_t>, std::string> partition;
+  if (const auto raw = expected ? frame.raw("partition") : std::nullopt) { partition = parse_partition(*raw); }
   if (!partition) { return frame.refuse(bad_request(partition.error())); }
   const auto hold = frame.raw("hold");
   const auto hold_ttl_ms = hold ? parse_hold(*hold, parsed->event.view()) : HoldTtl{};

@@ -40,7 +40,7 @@ struct WsPublish {
   WsReceipt receipt;
   EventInput event;  ///< points into the message
   std::optional<Offset> expected;
-  std::uint16_t expected_partition = 0;
+  std::optional<std::uint16_t> expected_partition = {};
   std::optional<std::uint64_t> hold_ttl_ms = {};  ///< set if the socket is to hold the key
 };
 /// A commit, a renewal or a nack: what `change` says.

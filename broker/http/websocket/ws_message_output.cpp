@@ -74,7 +74,7 @@ std::string ack_frame(const WsReceipt& operation, const wire::Outcome& outcome, 
   if (result.is_scheduled()) {
     append_scheduled(object, result);
   } else {
-    append_partition(object, result.partition);
+    append_partition(object, shown_partition(result.partition, result));
     object.number("offset", result.offset.value).number("position", result.position.value);
     object.text("cursor", format_cursor(epoch, result.position));
   }

@@ -1,6 +1,7 @@
 #include "broker/service/access/authorize.hpp"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <variant>
 
@@ -118,7 +119,9 @@ Decision authorize(const Caller& caller, const wire::PublishView& request) {
       return decision;
     }
     for (const wire::Expectation& expected : part.expectations) {
-      if (expected.topic == kIncarnationName || expected.topic == kLastRemovalName) { continue; }
+      if (std::ranges::contains(std::array{kIncarnationName, kLastRemovalName, kPartitionName}, expected.topic)) {
+        continue;
+      }
       if (auto decision = authorize_publisher(caller, expected.topic); !decision) { return decision; }
     }
     for (const wire::GroupPosition& commit : part.commits) {

@@ -77,7 +77,10 @@ class DifferenceSearch {
 
   void note(const ReadEvent& event) {
     if (first_ && first_->position < event.position) { return; }
-    first_ = PassedEvent{.topic = std::string(event.view().topic), .offset = event.offset, .position = event.position};
+    first_ = PassedEvent{.topic = std::string(event.view().topic),
+                         .offset = event.offset,
+                         .position = event.position,
+                         .has_partitions = event.has_partitions};
   }
 
   std::shared_ptr<NetThread> thread_;

@@ -21,6 +21,7 @@ struct PassedEvent {
   std::string topic;  ///< or its partition
   Offset offset;
   Position position;
+  bool has_partitions = false;
 };
 
 struct GroupDeclaration {

@@ -48,6 +48,7 @@ constexpr std::size_t kLaneEventsPerRead = 4096;
   builder.add(original.event);
   if (const auto bytes = builder.finish()) {
     event.offset = original.offset;
+    event.has_partitions = !header_of(letter, kLetterPartition).empty();
     event.ordinal = 0;
     event.entry = std::make_shared<const wire::PublishView>(wire::PublishView::verify(*bytes).value());
   }

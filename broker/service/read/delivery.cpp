@@ -12,10 +12,6 @@ namespace weir::broker {
 
 namespace {
 
-Gap offsets_lost(Offset from, Offset first, const TopicLoss& loss) {
-  return {.topic = loss.topic, .from = from, .to = first.prev(), .after = loss.to, .cause = loss.cause};
-}
-
 /// Estimates the size of an event as text: its payload, which may need base64, and its member names, numbers and
 /// cursor.
 std::size_t text_bytes(const ReadEvent& event) {
@@ -69,6 +65,7 @@ Delivery::Delivery(const ReadPlan& plan, const ReadStart& start)
       is_placed_(is_placed_at(plan.from, start)),
       has_resumed_(std::holds_alternative<FromCursor>(plan.from)),
       has_one_topic_(plan.single_topic().has_value()),
+      has_partitions_(start.partitions > 1),
       single_(!plan_.is_backward() && plan_.single_topic() &&
               (start.partitions == 1 || plan_.selector->patterns.front().is_partition())),
       has_holes_(baseline_.is_state) {
@@ -139,11 +136,21 @@ bool Delivery::end_reached(const ReadBatch& batch, std::uint64_t now_ms) const {
   return false;
 }
 
+Gap Delivery::offsets_lost(Offset from, Offset first, const TopicLoss& loss) const {
+  return {.topic = loss.topic,
+          .from = from,
+          .to = first.prev(),
+          .after = loss.to,
+          .cause = loss.cause,
+          .has_partitions = has_partitions_};
+}
+
 std::optional<Gap> Delivery::gap_before(const ReadEvent& event) const {
   if (!single_ || has_holes_ || !next_is_known_ || event.offset <= next_offset_) { return std::nullopt; }
   Gap gap{std::string(*plan_.single_topic()), next_offset_, event.offset.prev()};
   gap.after = event.position.prev();
   gap.cause = LossCause::unknown;
+  gap.has_partitions = has_partitions_;
   gap.context = context_behind_gap();
   return gap;
 }

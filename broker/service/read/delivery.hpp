@@ -30,6 +30,7 @@ struct Gap {
   Position after = {};
   LossCause cause = LossCause::retention;  ///< for `topic`, which lost the last of the events
   CursorContext context = {};
+  bool has_partitions = false;  ///< the offsets are those of one of several
 };
 
 /// The record of a removal, with the cursor that continues behind it.
@@ -84,6 +85,8 @@ class Delivery {
   /// False until a reader that began at a cursor or a time has seen an event or the end. next_offset() may be too low.
   [[nodiscard]] bool knows_next_offset() const { return next_is_known_; }
   [[nodiscard]] bool finished() const { return finished_; }
+  /// The read has ended before its limit, so nothing more belongs to it.
+  [[nodiscard]] bool is_complete() const { return finished_ && left_ > 0; }
   /// Whether the single topic was closed at the last read.
   [[nodiscard]] bool is_closed() const { return lifecycle_.is_closed(); }
 
@@ -127,6 +130,7 @@ class Delivery {
   void pass_end(const ReadBatch& batch, std::span<const ReadEvent> events, std::uint64_t now_ms);
   bool beyond_end(const ReadEvent& event) const;
   bool end_reached(const ReadBatch& batch, std::uint64_t now_ms) const;
+  Gap offsets_lost(Offset from, Offset first, const TopicLoss& loss) const;
   /// The gap that a batch without events reports, unless the reader has heard of it.
   std::optional<Gap> pass_removed(const RemovedRange& removed);
   std::optional<Gap> gap_before(const ReadEvent& event) const;
@@ -154,7 +158,8 @@ class Delivery {
   std::optional<LossCause> removal_;  ///< yet to be reported
   bool is_placed_;                    ///< see position()
   bool has_resumed_;
-  bool has_one_topic_;  ///< as the selector says, which a push then need not fetch from memory
+  bool has_one_topic_;   ///< as the selector says, which a push then need not fetch from memory
+  bool has_partitions_;  ///< the single topic had several when the read began
   bool single_ = false;
   bool next_is_known_ = false;  ///< next_offset_ must come next: a later offset means a gap
   bool has_holes_ = false;      ///< offsets may be missing without a gap

@@ -1,8 +1,10 @@
 #include "broker/service/read/subscription.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/core/features/groups/consumer_groups.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
@@ -91,10 +93,19 @@ Failure past_end(Offset offset, Offset next) {
       .with("next", next.value);
 }
 
-/// An offset without a partition is one of the first.
-bool counts_in_first_partition(const ReadPlan& plan) {
-  const bool has_offset = std::holds_alternative<FromOffset>(plan.from) || std::holds_alternative<Offset>(plan.until);
-  return has_offset && !plan.selector->patterns.front().is_partition();
+bool spans_partitions(const ReadStart& start, const ReadPlan& plan) {
+  return start.partitions > 1 && !plan.selector->patterns.front().is_partition();
+}
+
+/// Only `from=0` means the same in all partitions.
+bool lacks_partition(const ReadStart& start, const ReadPlan& plan) {
+  const auto* from = std::get_if<FromOffset>(&plan.from);
+  const bool has_offset = (from != nullptr && from->offset != Offset{}) || std::holds_alternative<Offset>(plan.until);
+  return has_offset && spans_partitions(start, plan);
+}
+
+Failure ambiguous_offset(const ReadScope& plan) {
+  return failure_of(needs_partition(*plan.single_topic()), Retry::unsafe);
 }
 
 /// Thousands of readers may come at once. They take turns, so that nobody else has to wait for all of them.
@@ -126,6 +137,7 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
   if (is_beyond(start, plan)) {
     co_return std::unexpected(epoch_changed("this log has never reached the cursor's position", epoch));
   }
+  if (start && lacks_partition(*start, plan)) { co_return std::unexpected(ambiguous_offset(plan)); }
   if (is_time_in_offsets(start, plan)) {
     co_return std::unexpected(bad_request(check_offsets(plan, start->next_offset).error()));
   }
@@ -136,6 +148,21 @@ asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<Ne
   }
   if (start) { co_return *start; }
   co_return std::unexpected(failure_of(start.error()));
+}
+
+/// Offset 0 of all partitions is their earliest event, for a reader that also asks for those that are gone.
+/// `told`: as for any read from an offset.
+asio::awaitable<std::expected<ReadStart, Failure>> start_of_all_partitions(std::shared_ptr<NetThread> thread,
+                                                                           ReadPlan plan, std::string epoch,
+                                                                           RetractionMark told) {
+  plan.from = FromEarliest{};
+  auto start = co_await find_start(thread, plan, std::move(epoch));
+  if (!start) { co_return start; }
+  start->told = told;
+  const auto topic = co_await thread->gateway().call(&Node::topic, std::string(*plan.single_topic()));
+  const auto has_lost = [](const PartitionInfo& partition) { return partition.first_offset != Offset{}; };
+  if (!topic || std::ranges::any_of(topic->partitions, has_lost)) { start->state.known_losses = {}; }
+  co_return start;
 }
 
 /// Continues the search for a key for as long as its client is there.
@@ -227,9 +254,8 @@ asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<C
   }
   if (auto* const key = std::get_if<FromKey>(&plan.from)) { key->reads_max = kUnwatchedSearchReadsMax; }
   auto start = co_await find_start(thread, plan, status->epoch);
-  if (start && start->partitions > 1 && counts_in_first_partition(plan)) {
-    plan.selector = std::make_shared<const Selector>(Selector{{Pattern::partition(*plan.single_topic(), 0)}});
-    start = co_await find_start(thread, plan, status->epoch);
+  if (start && std::holds_alternative<FromOffset>(plan.from) && spans_partitions(*start, plan)) {
+    start = co_await start_of_all_partitions(thread, plan, status->epoch, start->told);
   }
   if (start && start->rest) { start = co_await finish_search(thread, plan.selector, *start, has_left); }
   if (!start) { co_return std::unexpected(std::move(start.error())); }
@@ -289,6 +315,11 @@ void Subscription::read_with_credit(ReadTurns::Size size, BatchEnd end, std::uin
   auto taken = [self = shared_from_this(), room = std::move(room), credit,
                 done = std::move(done)](std::expected<ReadBatch, ReadError> batch) mutable {
     if (!batch) { return done(std::unexpected(failure_of(batch.error()))); }
+    const ReadScope& plan = self->delivery_.plan();
+    // The topic has gained partitions since the read began.
+    if (batch->spans_partitions && std::holds_alternative<Offset>(plan.until)) {
+      return done(std::unexpected(ambiguous_offset(plan)));
+    }
     const Room now = room(*batch);
     done(self->take(std::make_shared<const ReadBatch>(*std::move(batch)), now, credit));
   };

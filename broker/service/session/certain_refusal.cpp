@@ -78,7 +78,12 @@ asio::awaitable<std::optional<Failure>> certain_refusal(std::shared_ptr<NetThrea
   if (stored && is_other_event(stored->view(), event)) {
     std::string detail = "this id was stored with " + difference(stored->view(), event);
     detail += " at offset " + std::to_string(offset.value);
-    co_return refusal_of_kind(wire::RefusalKind::id_reuse, offset, std::move(detail));
+    const wire::Refused reuse{.kind = wire::RefusalKind::id_reuse,
+                              .offset = offset,
+                              .detail = std::move(detail),
+                              .partition = (*found)->original.partition,
+                              .has_partitions = stored->has_partitions};
+    co_return failure_of(reuse, Retry::safe);
   }
   co_return std::nullopt;
 }

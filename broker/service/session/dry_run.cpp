@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/runtime/hop.hpp"
 
@@ -30,7 +31,7 @@ using Probes = std::vector<Probe>;
 raft::Bytes probe_request(const wire::EventView& event) {
   wire::PublishBuilder builder;
   builder.add(event);
-  builder.expect(destination(event), kUnreachableOffset);
+  expect_next(builder, destination(event), 0, kUnreachableOffset);
   return builder.finish().value_or(raft::Bytes{});
 }
 

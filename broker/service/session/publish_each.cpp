@@ -187,7 +187,9 @@ void EachPublisher::take_results(const std::vector<std::uint32_t>& ordinals, con
                               .event = 0,
                               .offset = outcomes_[first]->offset,
                               .detail = "an earlier event of this request has this id, with " + other,
-                              .names_no_event = is_delayed};
+                              .names_no_event = is_delayed,
+                              .partition = outcomes_[first]->partition,
+                              .has_partitions = outcomes_[first]->has_partitions};
     outcomes_[ordinal] = std::unexpected(failure_of(reuse, Retry::unsafe));
   }
 }

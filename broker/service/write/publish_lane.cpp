@@ -93,7 +93,11 @@ bool PublishLane::has_room(const Requests& requests) {
 void PublishLane::take(Requests requests) {
   for (auto& [request, options, done, pipeline] : requests) {
     const TraceId trace = options.traced_since_us ? consensus_.begin_trace(request, *options.traced_since_us) : 0;
-    auto reply = [self = shared_from_this(), done = std::move(done)](wire::Outcome outcome) mutable {
+    const auto* const view = pipeline == nullptr ? std::get_if<wire::PublishView>(&request) : nullptr;
+    auto events = view == nullptr ? std::nullopt : std::optional(*view);
+    auto reply = [self = shared_from_this(), events = std::move(events),
+                  done = std::move(done)](wire::Outcome outcome) mutable {
+      if (events) { self->node_.mark_partitioned(*events, outcome); }
       self->answer(std::move(done), std::move(outcome));
     };
     if (pipeline != nullptr) {

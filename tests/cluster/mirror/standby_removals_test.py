@@ -37,6 +37,7 @@ def by_topic(cluster):
     response = next(each for each in responses if each.status != 410)  # the mirror may remove a topic meanwhile
     assert response.status in (200, 404), response
     for event in response.lines() if response.status == 200 else []:
+        event.setdefault("partition", 0)  # a standby's topic keeps the partitions of one that its source has removed
         topics[event["topic"]].append([event.get(name) for name in ("id", "key", "partition", "data_base64")])
     return topics
 

@@ -21,6 +21,7 @@ import weir  # noqa: E402  (the path comes first)
 
 # Among three partitions, Kafka's hash puts the key "a" into 1, "b" into 2 and "f" into 0.
 PLACE = ("topic", "partition", "offset", "position", "cursor", "time", "batch")
+WAIT_S = 60 * TIME_FACTOR
 
 
 def b64(data: bytes) -> str:
@@ -28,7 +29,7 @@ def b64(data: bytes) -> str:
 
 
 def places(events: list[Json]) -> list[tuple[int, int]]:
-    return [(event.get("partition", 0), event["offset"]) for event in events]
+    return [(event["partition"], event["offset"]) for event in events]
 
 
 def without_place(event: Json) -> Json:
@@ -228,13 +229,55 @@ class Partitions(Case):
         self.assertEqual(places(self.read(partition=1)), [(1, 0), (1, 1), (1, 2)])
         self.assertEqual(places(self.read(partition=1, until=1, **{"from": 1})), [(1, 1)])
         self.assertEqual(places(self.read(partition=1, **{"from": -1})), [(1, 2)])
-        self.assertEqual(places(self.read(**{"from": 1})), [(0, 1)])
+        self.assertEqual(places(self.read(partition=0, **{"from": 1})), [(0, 1)])
         self.assertEqual(self.request("GET", self.events, partition=1, limit=2).headers["weir-next"], "2")
         self.assertEqual(self.request("HEAD", self.events, partition=1).headers["weir-next"], "3")
-        for accept, member in (("application/octet-stream", None), ("application/cloudevents+json", "weirpartition")):
-            one = self.broker.client.get(f"{self.events}?partition=2&limit=1", headers={"Accept": accept})
-            self.assertEqual(one.json()[member] if member else one.headers["weir-partition"], "2")
-            self.assertNotIn("$", f"{one.headers} {one.body}")
+        for partition in "02":
+            self.assertEqual(
+                self.request("HEAD", self.events, partition=partition).headers["weir-partition"], partition
+            )
+            for accept in "application/octet-stream", "application/json", "application/cloudevents+json":
+                one = self.broker.client.get(f"{self.events}?partition={partition}&limit=1", headers={"Accept": accept})
+                self.assertEqual(one.headers["weir-partition"], partition)
+                self.assertNotIn("$", f"{one.headers} {one.body}")
+            self.assertEqual(one.json()["weirpartition"], partition)
+
+    def needs_partition(self, method: str, path: str, body=None, **query) -> None:
+        self.assert_has(self.refused(400, "bad-request", method, path, body, **query), reason="needs-partition")
+
+    def test_a_read_by_offset_needs_its_partition(self) -> None:
+        for query in {"from": 1}, {"from": 9}, {"until": 0}, {"from": -1, "until": 1}, {"from": 0, "order": "desc"}:
+            self.needs_partition("GET", self.events, **query)
+        for mode in {"follow": 1}, {"wait": "1s"}, {"limit": 1}:
+            self.needs_partition("GET", self.events, **{"from": 1}, **mode)
+        socket = self.socket()
+        for bound in {"from": 1}, {"from": 0, "until": 1}:
+            socket.send_json({"op": "sub", "sid": 1, "topic": self.topic, **bound})
+            self.assert_has(socket.next_json()["problem"], status=400, reason="needs-partition")
+        self.needs_partition("DELETE", self.events, offset=0)
+        for offset in 0, 1:
+            self.needs_partition("PUT", self.path(), {"pattern": self.topic, "offset": offset})
+        self.create(offset=1, partition=0)
+        self.assertEqual(places(self.claim()["events"]), self.all[4:])
+
+    def test_offset_0_is_that_of_all_partitions(self) -> None:
+        self.assertEqual(places(self.read(**{"from": 0})), self.all)
+        socket = self.socket()
+        socket.send_json({"op": "sub", "sid": 1, "topic": self.topic, "from": 0})
+        self.assert_has(socket.next_json(), op="subscribed", partition="missing")
+        self.assertEqual(places(socket.events(6)), self.all)
+        self.publish(["f2", "b1"])
+        self.assertEqual(places(socket.events(2)), [(0, 2), (2, 1)])
+
+    def test_offset_0_reports_what_any_partition_has_lost(self) -> None:
+        self.ask(200, "PATCH", self.settings, {"retention": {"count": 3}})
+        self.publish(["a3"])
+        wait_until(lambda: self.ask(200, "GET", self.settings)["partitions"][1]["first_offset"], WAIT_S, "retention")
+        kept = places(self.read())
+        self.assertEqual((kept[0], (1, 0) in kept), ((2, 0), False))
+        problem = self.refused(410, "gap", "GET", self.events, **{"from": 0})
+        self.assert_has(problem, partition=1, cause="retention")
+        self.assertEqual(places(self.read(**{"from": "after:" + problem["cursor"]})), kept)
 
     def test_a_partition_that_does_not_exist(self) -> None:
         for query in ({}, {"follow": 1}, {"wait": "1s"}):
@@ -247,17 +290,36 @@ class Partitions(Case):
         self.refused(400, "bad-request", "GET", self.events + "$1")
         self.refused(400, "bad-request", "POST", self.events, 1, partition=1)
 
-    def test_a_stream_from_an_offset_resumes_in_its_partition(self) -> None:
+    def test_a_cursor_overrides_an_offset_and_does_not_narrow_the_read(self) -> None:
+        again = {"Last-Event-ID": self.read()[1]["cursor"]}
+        for offset in 0, 1:
+            with Stream(self.broker.http_port, f"{self.events}?from={offset}", sse=True, headers=again) as stream:
+                self.assertEqual(places(stream.take(4)), self.all[2:])
+
+    def test_streams_whose_topic_gains_partitions(self) -> None:
+        topic = self.topic + "-grows"
+        self.assertNotIn("partition", self.ask(201, "POST", f"/v1/events/{topic}", 1))
+        endless, bounded = self.socket(), self.socket()
+        for socket, bound in (endless, {}), (bounded, {"until": 9}):
+            socket.send_json({"op": "sub", "sid": 1, "topic": topic, "from": 1, **bound})
+            self.assertEqual([socket.next_json()["op"] for _ in range(2)], ["subscribed", "caught-up"])
+        self.ask(200, "PATCH", f"/v1/topics/{topic}", {"partitions": 3})
+        self.send([{"key": key, "data": 1} for key in "abf"], topic)
+        self.assertEqual(places(endless.events(3)), [(1, 0), (2, 0), (0, 1)])
+        self.assert_has(bounded.next_json()["problem"], reason="needs-partition")
+
+    def test_a_stream_of_one_partition_resumes_in_it(self) -> None:
         socket = self.socket()
-        socket.send_json({"op": "sub", "sid": 1, "topic": self.topic, "from": 0})
+        socket.send_json({"op": "sub", "sid": 1, "topic": self.topic, "partition": 0, "from": 0})
         self.assert_has(socket.next_json(), op="subscribed", partition=0)
         first, _ = socket.events(2)
         again = {"Last-Event-ID": first["cursor"]}
-        with Stream(self.broker.http_port, f"{self.events}?from=0", sse=True, headers=again) as stream:
+        with Stream(self.broker.http_port, f"{self.events}?from=0&partition=0", sse=True, headers=again) as stream:
             self.assertEqual(places(stream.take(1)), [(0, 1)])
         socket.send_json({"op": "sub", "sid": 2, "topic": self.topic, "partition": 1, "from": 2})
         self.assertEqual(places(socket.events(1)), [(1, 2)])
-        with weir.Client(self.broker.http_address) as client, client.subscribe(self.topic, from_=1) as subscription:
+        client = self.enterContext(weir.Client(self.broker.http_address))
+        with client.subscribe(self.topic, from_=1, partition=0) as subscription:
             self.assertEqual(next(subscription).data, "f1")
             self.broker.restart()
             self.publish(["a3", "f2"])
@@ -277,9 +339,69 @@ class Partitions(Case):
         self.assertEqual(places(repeats), [(2, 1)] * 4)
         # Offset 1 of partition 0 is another event, which must not be taken for the original.
         self.ask(202, "POST", self.events, "x", id="i", key="b", ack="none")
-        self.refused(422, "id-reuse", "POST", self.events, "y", id="i", key="b", ack="none")
-        self.assertNotIn("partition", self.ask(201, "POST", self.events, 1, key="f"))
+        for ack in "none", "quorum":
+            reuse = self.refused(422, "id-reuse", "POST", self.events, "y", id="i", key="b", ack=ack)
+            self.assert_has(reuse, partition=2, offset=1)
         self.assertNotIn(self.topic + "$", json.dumps(self.ask(200, "GET", "/v1/raft/log", limit=1000)))
+
+    def test_responses_name_partition_0_too(self) -> None:
+        removals = self.socket()
+        removals.send_json({"op": "sub", "sid": 1, "topic": self.topic, "key": "none", "removals": True})
+        self.assertEqual([removals.next_json()["op"] for _ in range(2)], ["subscribed", "caught-up"])
+        first = self.request("POST", self.events, "x", id="i", key="f")
+        self.assertEqual(first.headers["weir-partition"], "0")
+        same = {"id": "i", "key": "f", "data": "x"}
+        batch = {"publish": [{"topic": self.topic, **same}]}
+        responses = [
+            first.json(),
+            self.ask(200, "GET", f"/v1/ids/{self.topic}", id="i"),
+            self.ask(200, "PUT", f"/v1/ids/{self.topic}", id="i"),
+            self.ask(200, "GET", f"/v1/keys/{self.topic}", key="f"),
+            self.ask(200, "POST", "/v1/batch", batch)["results"][0],
+            self.ask(200, "POST", "/v1/batch", batch, atomic="false")["results"][0],
+            self.broker.client.publish_lines(self.topic, [same]).json()["results"][0],
+            self.exchange(self.socket(), "pub", topic=self.topic, **same),
+            self.read(**{"from": "state"})[-1],
+            self.read(order="desc")[0],
+            self.refused(422, "id-reuse", "POST", self.events, "y", id="i", key="f"),
+            self.refused(422, "id-reuse", "POST", self.events, "y", id="i", key="f", ack="none"),
+        ]
+        self.assertEqual(places(responses), [(0, 2)] * len(responses))
+        self.assert_has(self.ask(200, "GET", self.settings), partition=0, next_offset=3)
+        self.ask(200, "DELETE", self.events, partition=0, offset=2)
+        while (message := removals.next_json())["op"] == "caught-up":
+            pass
+        self.assert_has(message, op="retracted", partition=0, offsets=[2])
+
+    def test_expect_needs_its_partition_unless_it_comes_with_a_retry(self) -> None:
+        event = {"topic": self.topic, "id": "i", "key": "f", "data": 1}
+        batch = {"publish": [event], "expect": {self.topic: {"next": 2}}}
+        for ack in "quorum", "none":
+            self.needs_partition("POST", self.events, 1, id="i", key="f", expect=2, ack=ack)
+        self.needs_partition("POST", "/v1/batch", batch)
+        self.needs_partition("DELETE", f"/v1/keys/{self.topic}", key="f", expect=2)
+        self.assert_has(
+            self.exchange(self.socket(), "pub", "error", **event, expect=2)["problem"], reason="needs-partition"
+        )
+        tag = {"If-Match": self.request("HEAD", self.events, partition=0).headers["etag"]}
+        self.assert_has(self.broker.client.request("POST", self.events, "1", tag).json(), reason="needs-partition")
+        self.assertEqual(places(self.read()), self.all)
+        self.assertEqual(
+            self.broker.client.request("POST", f"{self.events}?partition=0&id=i&key=f", "1", tag).status, 201
+        )
+        self.assert_has(self.ask(200, "POST", self.events, 1, id="i", key="f", expect=2), duplicate=True)
+        self.ask(202, "POST", self.events, 1, id="i", key="f", expect=2, ack="none")
+        self.assert_has(self.ask(200, "POST", "/v1/batch", batch), duplicates=1)
+        batch = {"publish": [{"topic": self.topic, "data": 1}], "expect": {self.topic: {"next": 3, "partition": 0}}}
+        self.ask(201, "POST", "/v1/batch", batch)
+        self.assertEqual(
+            places([self.exchange(self.socket(), "pub", topic=self.topic, data=1, expect=4, partition=0)]), [(0, 4)]
+        )
+
+    def test_a_non_atomic_request_decides_each_event_as_in_other_topics(self) -> None:
+        events = [{"topic": self.topic, "id": id, "key": "f", "data": data} for id, data in ("i1", "i2", "j3")]
+        first, reuse, last = self.ask(200, "POST", "/v1/batch", {"publish": events}, atomic="false")["results"]
+        self.assertEqual(places([first, reuse["problem"], last]), [(0, 2), (0, 2), (0, 3)])
 
     def test_expect_counts_in_one_partition(self) -> None:
         problem = self.refused(412, "expectation-failed", "POST", self.events, 1, expect=2, partition=1)
@@ -289,7 +411,7 @@ class Partitions(Case):
             self.ask(201, "POST", self.events, 1, expect=3, partition=1),
             self.ask(201, "POST", "/v1/batch", batch)["results"][0],
             self.exchange(self.socket(), "pub", topic=self.topic, data=1, expect=5, partition=1),
-            self.ask(201, "POST", self.events, 1, expect=2),
+            self.ask(201, "POST", self.events, 1, expect=2, partition=0),
         ]
         self.assertEqual(places(results), [(1, 3), (1, 4), (1, 5), (0, 2)])
         self.refused(409, "conflict", "POST", self.events, 1, expect=6, partition=1, key="b")
@@ -297,13 +419,14 @@ class Partitions(Case):
 
     def test_a_gap_names_the_partition(self) -> None:
         self.ask(200, "PATCH", self.settings, {"retention": {"count": 1}})
-        self.publish(["a3"])
-        query = {"partition": 1, "from": 0}
-        wait_until(lambda: self.request("GET", self.events, **query).status == 410, 60 * TIME_FACTOR, "a gap")
-        problem = self.refused(410, "gap", "GET", self.events, **query)
-        self.assert_has(problem["missing"], topic=self.topic, partition=1, **{"from": 0})
-        self.assert_has(problem, topic=self.topic, partition=1)
-        self.assertNotIn("$", problem["detail"])
+        self.publish(["a3", "f2"])
+        for partition in 0, 1:
+            query = {"partition": partition, "from": 0}
+            wait_until(lambda: self.request("GET", self.events, **query).status == 410, WAIT_S, "a gap")
+            problem = self.refused(410, "gap", "GET", self.events, **query)
+            self.assert_has(problem["missing"], topic=self.topic, **query)
+            self.assert_has(problem, topic=self.topic, partition=partition)
+            self.assertNotIn("$", problem["detail"])
 
     def test_a_group_seeks_and_replays_across_partitions(self) -> None:
         dead = self.topic + "-dead"
@@ -317,7 +440,7 @@ class Partitions(Case):
             self.nack(self.claim())
         letters = self.read(dead, limit=3, follow=1, **{"from": "earliest"})
         headers = [letter["headers"] for letter in letters if "headers" in letter]
-        origins = sorted((one["dead-letter-topic"], one.get("dead-letter-partition", "0")) for one in headers)
+        origins = sorted((one["dead-letter-topic"], one["dead-letter-partition"]) for one in headers)
         self.assertEqual(origins, [(self.topic, "0"), (self.topic, "1"), (self.topic, "1")])
         self.assert_has(self.ask(200, "POST", self.path("replay"), partition=1, dry_run=True), matched=2, until=2)
         self.refused(404, "not-found", "POST", self.path("replay"), partition=3)

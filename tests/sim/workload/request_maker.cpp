@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/core/state/query/partitioning.hpp"
 #include "raft/check.hpp"
 
 namespace weir::sim {
@@ -27,7 +28,7 @@ void finish(Request& request) {
     request.repeatable = request.repeatable && (!event.id.empty() || !request.key.empty());
   }
   if (!request.key.empty()) { builder.set_request_id(request.key); }
-  if (request.expected) { builder.expect(request.events.front().topic, *request.expected); }
+  if (request.expected) { broker::expect_next(builder, request.events.front().topic, 0, *request.expected); }
   auto bytes = builder.finish();
   WEIR_CHECK(bytes.has_value());
   request.bytes = *std::move(bytes);

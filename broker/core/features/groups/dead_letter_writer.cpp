@@ -8,6 +8,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/apply/digest.hpp"
+#include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/tables/groups/dead_letter.hpp"
 #include "values/partition_name.hpp"
@@ -171,10 +172,11 @@ std::expected<WriteRequest, wire::Refused> DeadLetterWriter::letter_of(const Dea
   const PublishedEvent original = as_published(event, offset);
   const auto [topic, number] = values::split_partition(original.event.topic);
   const std::string_view replayed_from = replayed_group(event.topic) ? header_of(event, kLetterPartition) : "";
+  const bool is_partitioned = number != 0 || has_partitions(state_.topics(), event.topic);
   const std::array<std::pair<std::string_view, std::string>, 8> origin{{
       {kLetterGroup, dead.group},
       {kLetterTopic, std::string(topic)},
-      {kLetterPartition, number == 0 ? std::string(replayed_from) : std::to_string(number)},
+      {kLetterPartition, is_partitioned ? std::to_string(number) : std::string(replayed_from)},
       {kLetterOffset, std::to_string(original.offset.value)},
       {kLetterId, std::string(original.event.id)},
       {kLetterSource, std::string(original.event.source)},

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/names/internal_topics.hpp"
 #include "values/little_endian.hpp"
 #include "values/partition_name.hpp"
 #include "wire/entry_limits.hpp"
@@ -65,6 +66,24 @@ bool may_be_partitioned(const wire::PublishView& events, const Topics& topics) {
 std::string partition_text(std::string_view name) {
   const auto [topic, number] = values::split_partition(name);
   return (number == 0 ? "" : "partition " + std::to_string(number) + " of ") + "topic '" + std::string(topic) + "'";
+}
+
+bool has_partitions(const Topics& topics, std::string_view name) {
+  return topics.has_partitioned() && topics.partition_count(values::whole_topic(name)) > 1;
+}
+
+wire::Refused needs_partition(std::string_view topic) {
+  return wire::refusal(wire::RefusalKind::malformed,
+                       "topic '" + std::string(topic) +
+                           "' has several partitions, each with its own offsets; name the partition, by partition= or, "
+                           "in a command, as PARTITION:OFFSET",
+                       values::Reason::needs_partition);
+}
+
+void expect_next(wire::PublishBuilder& builder, std::string_view topic, std::optional<std::uint16_t> partition,
+                 Offset next) {
+  if (partition == 0) { builder.expect(kPartitionName, Offset{}); }
+  builder.expect(values::partition_name(topic, partition.value_or(0)), next);
 }
 
 std::optional<wire::Refused> check_expected_partitions(const wire::PublishView& events,

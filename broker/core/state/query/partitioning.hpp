@@ -23,6 +23,16 @@ namespace weir::broker {
 /// "topic 'T'", or "partition k of topic 'T'".
 [[nodiscard]] std::string partition_text(std::string_view name);
 
+/// Whether the topic that `name` is, or is a partition of, has several partitions.
+[[nodiscard]] bool has_partitions(const Topics& topics, std::string_view name);
+
+/// For a request that has an offset of such a topic, but no partition.
+[[nodiscard]] wire::Refused needs_partition(std::string_view topic);
+
+/// Makes the request expect `next` as the next offset of the partition that its client has named, if any.
+void expect_next(wire::PublishBuilder& builder, std::string_view topic, std::optional<std::uint16_t> partition,
+                 Offset next);
+
 /// An expectation guards only its own partition. So the refusal if a request has one for a topic, and events in another
 /// partition of it.
 [[nodiscard]] std::optional<wire::Refused> check_expected_partitions(const wire::PublishView& events,

@@ -69,7 +69,8 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
                     .offset = stored.offset,
                     .detail = "this id was stored with " + other + " at offset " + std::to_string(stored.offset.value) +
                               (stored.partition == 0 ? "" : " of partition " + std::to_string(stored.partition)) +
-                              "; nothing was stored now"});
+                              "; nothing was stored now",
+                    .partition = stored.partition});
 }
 
 wire::EventResult PublishCheck::original(const IdMatch& match) const {

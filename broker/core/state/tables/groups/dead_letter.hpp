@@ -14,7 +14,7 @@ namespace weir::broker {
 inline constexpr std::string_view kLetterHeaders = "dead-letter-";
 inline constexpr std::string_view kLetterGroup = "dead-letter-group";
 inline constexpr std::string_view kLetterTopic = "dead-letter-topic";
-inline constexpr std::string_view kLetterPartition = "dead-letter-partition";  ///< unless it is 0
+inline constexpr std::string_view kLetterPartition = "dead-letter-partition";  ///< if the topic has several
 inline constexpr std::string_view kLetterOffset = "dead-letter-offset";
 inline constexpr std::string_view kLetterId = "dead-letter-id";
 inline constexpr std::string_view kLetterSource = "dead-letter-source";
