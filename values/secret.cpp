@@ -12,6 +12,7 @@
 
 #include "values/base64.hpp"
 #include "values/hex.hpp"
+#include "values/principal.hpp"
 #include "values/typed.hpp"
 
 namespace weir::values {
@@ -166,7 +167,7 @@ std::optional<std::string_view> token_name(std::string_view token) {
 }
 
 bool is_credential(std::string_view text) {
-  for (const std::string_view prefix : {"jwt:", "Bearer "}) {
+  for (const std::string_view prefix : {kUserPrefix, kTokenPrefix, std::string_view("Bearer ")}) {
     if (text.starts_with(prefix)) { text.remove_prefix(prefix.size()); }
   }
   // With a slash it is a topic, unless it is padded as base64 is.

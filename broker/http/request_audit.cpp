@@ -9,6 +9,7 @@
 #include "broker/service/session/audit.hpp"
 #include "values/json_slices.hpp"
 #include "values/percent.hpp"
+#include "values/principal.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker::http {
@@ -39,7 +40,8 @@ namespace {
 /// What is no token's name may be a secret without its `weir_NAME_`, which the log would not recognise.
 [[nodiscard]] std::string audited_path(const std::string& path) {
   constexpr std::string_view kTokens = "/v1/tokens/";
-  const bool is_hidden = path.starts_with(kTokens) && !values::is_token_name(path.substr(kTokens.size()));
+  const bool is_hidden =
+      path.starts_with(kTokens) && !values::is_token_name(values::bare_token_name(path.substr(kTokens.size())));
   return is_hidden ? std::string(kTokens) + "<hidden>" : path;
 }
 

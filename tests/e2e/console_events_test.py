@@ -320,12 +320,12 @@ class Console(CommandCase):
         self.browser.press("dialog button", "Ban")
         self.browser.wait_for_text("[aria-label=Revocations] [role=status]", "may or may not have happened")
 
-    def test_a_ban_of_a_listed_name_shows_the_brokers_warning(self):
+    def test_a_ban_of_a_listed_name_bans_that_user(self):
         self.open("clients")
-        self.browser.fill("[name=subject]", "jwt:bob")
+        self.browser.fill("[name=subject]", "jwt:acme%2Fbob")
         self.browser.press("[aria-label=Revocations] button", "Ban")
         self.browser.press("dialog button", "Ban")
-        self.browser.wait_for_text("[aria-label=Revocations] [role=status]", "leave out jwt:")
+        self.browser.wait_for_text("[aria-label=Revocations] tbody", "^acme/bob .*banned")
 
     def test_only_what_is_durable_is_shown_on_disk(self):
         self.open("live")

@@ -121,7 +121,7 @@ function row(connection, close, ban) {
   const {principal, address, protocol, agent, node, behind} = connection;
   const topics = [...new Set(connection.subscriptions.flatMap((each) => each.topics))];
   const reads = topics.slice(0, kTopicsMax).join(" ") + (topics.length > kTopicsMax ? " …" : "");
-  const subject = principal?.startsWith(kUser) ? principal.slice(kUser.length) : "";
+  const subject = principal?.startsWith(kUser) && principal !== kUser ? principal : "";
   const traffic = (/** @type {string} */ name, /** @type {number} */ events, /** @type {number} */ bytes) =>
     html("td", {"data-name": name}, count(events), html("span", {class: "soft"}, ` · ${size(bytes)}`));
   return html(
@@ -146,7 +146,7 @@ function row(connection, close, ban) {
 
 /** @param {Weir} weir */
 function revocationList(weir) {
-  const subject = html("input", {name: "subject", "aria-label": "Subject", placeholder: "subject, such as ann"});
+  const subject = html("input", {name: "subject", "aria-label": "Subject", placeholder: "user, such as jwt:ann"});
   const duration = html("input", {name: "for", "aria-label": "For how long", value: "24h", size: "6", required: true});
   const body = html("tbody");
   const more = html("p", {class: "note"});

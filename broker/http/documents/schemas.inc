@@ -333,7 +333,7 @@ R"json({
   }},
   "Revocation": {"type": "object", "required": ["subject", "issued_before", "until", "ban"], "properties": {
     "subject": {"type": "string"}, "issued_before": {"type": "string"}, "until": {"type": "string"}, "ban": {"type": "boolean"}, "banned_until": {"type": "string"},
-    "warning": {"type": "string", "description": "In the response to PUT: the subject looks like the name of somebody else."}
+    "warning": {"type": "string", "description": "In the response to PUT: a stored token has the same name, and stays valid."}
   }},
   "Token": {"type": "object", "required": ["name", "allow", "created", "expires"], "properties": {
     "rate": {"type": "string"}, "byte_rate": {"type": "string"},

@@ -15,6 +15,7 @@
 #include "broker/service/session/offload.hpp"
 #include "broker/service/thread/connection_list.hpp"
 #include "values/partition_name.hpp"
+#include "values/principal.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker::http {
@@ -69,7 +70,11 @@ std::expected<ConnectionsAsked, Failure> parse_connections(const Request& reques
   const auto query = Query::parse(request.query, {"principal", "topic", "sort", "limit", "after", "all"});
   if (!query) { return refuse(query.error()); }
   ConnectionsAsked asked;
-  if (const auto principal = query->get("principal")) { asked.query.principal = *principal; }
+  if (const auto principal = query->get("principal")) {
+    asked.query.principal = principal->starts_with(values::kUserPrefix)
+                                ? values::user_name(values::subject_of(*principal))
+                                : std::string(values::bare_token_name(*principal));
+  }
   if (const auto topic = query->get("topic")) {
     if (const auto checked = check_topic(*topic); !checked) { return refuse("topic: " + checked.error()); }
     asked.query.topic = *topic;

@@ -10,6 +10,7 @@
 #include "broker/runtime/time_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/principal.hpp"
 #include "values/quantity.hpp"
 #include "values/secret.hpp"
 
@@ -26,24 +27,37 @@ struct RevocationAsked {
   std::uint64_t for_ms = 0;  ///< 0 for a lift
 };
 
+/// `user`: the claim `sub`, or the user's name.
+std::expected<std::string, Failure> named_subject(std::string_view user) {
+  if (user.starts_with(values::kTokenPrefix)) {
+    return refuse("this names a stored token, not a user; remove it with: weir token rm NAME");
+  }
+  std::string subject = values::subject_of(user);
+  if (subject.empty() || subject.size() > wire::kSubjectBytesMax) {
+    return refuse("name the user with ?subject=jwt:ann, or by the claim `sub` of its tokens, of 1 to 255 bytes");
+  }
+  return subject;
+}
+
 std::expected<RevocationAsked, Failure> parse_subject(const Request& request, const HttpLimits& limits) {
   const auto query = Query::parse(request.query, {"subject", "timeout"});
   if (!query) { return refuse(query.error()); }
-  const std::string_view subject = query->get("subject").value_or("");
-  if (subject.empty() || subject.size() > wire::kSubjectBytesMax) {
-    return refuse("name the user with ?subject=NAME: the claim `sub` of its tokens, 1 to 255 bytes");
-  }
+  auto subject = named_subject(query->get("subject").value_or(""));
+  if (!subject) { return std::unexpected(std::move(subject.error())); }
   const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
   if (!timeout) { return std::unexpected(timeout.error()); }
   RevocationAsked asked{.change = {.name = std::string(wire::kRevocationName), .action = wire::TokenAction::lift},
                         .timeout_ms = *timeout};
-  asked.change.subject = subject;
+  asked.change.subject = *std::move(subject);
   return asked;
 }
 
 Decision take_revocation(RevocationAsked& asked, std::string_view body) {
   wire::TokenChange& change = asked.change;
   if (values::is_credential(change.subject)) { return refuse(std::string(values::kCredentialAsName)); }
+  if (values::is_ambiguous_subject(change.subject)) {
+    return refuse("no user has a subject that begins with jwt: or token:, because such tokens are refused");
+  }
   const auto members = members_of_body(body, 1);
   if (!members) { return refuse(members.error()); }
   change.action = wire::TokenAction::revoke;
@@ -66,13 +80,8 @@ Decision take_revocation(RevocationAsked& asked, std::string_view body) {
   return {};
 }
 
-/// Lists and logs name principals, which are easily taken for subjects. The subject still counts as it is: backends
-/// pass on any `sub`, and a user who calls herself jwt:bob must not be able to sign bob out.
+/// Lists and logs show a token by its bare name, which a user may have as a subject too.
 std::string subject_warning(std::string_view subject, const TokenTable& tokens) {
-  if (subject.starts_with(kSubjectPrefix)) {
-    return "subject is the claim `sub` itself: for the user who is listed as " + std::string(subject) + ", leave out " +
-           std::string(kSubjectPrefix);
-  }
   if (!tokens.contains(subject)) { return {}; }
   return "this revokes only JWTs; the token of the same name works until: weir token rm " + std::string(subject);
 }
@@ -81,7 +90,9 @@ void append_revocation(std::string& json, std::string_view subject, const Revoca
                        std::string_view warning = {}) {
   const bool is_banned = row.banned_until_ms > now_ms;
   JsonObject object(json);
-  object.text("subject", subject).text("issued_before", format_time(row.issued_to_ms));
+  // Earlier releases have stored ambiguous subjects. What a row shows must lift that row, and no other.
+  object.text("subject", values::is_ambiguous_subject(subject) ? values::user_name(subject) : std::string(subject));
+  object.text("issued_before", format_time(row.issued_to_ms));
   object.text("until", format_time(row.until_ms)).raw("ban", is_banned ? "true" : "false");
   if (is_banned) { object.text("banned_until", format_time(row.banned_until_ms)); }
   if (!warning.empty()) { object.text("warning", warning); }
@@ -162,9 +173,11 @@ Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest r
   const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   RevokedSubjects revoked = thread->credentials().revoked();
-  if (const auto subject = query->get("subject")) {
+  if (const auto user = query->get("subject")) {
+    const auto subject = named_subject(*user);
+    if (!subject) { co_return to_response(subject.error()); }
     const RevokedSubjects all = std::exchange(revoked, {});
-    if (const Revocation* const row = all.find(*subject)) { revoked.add(std::string(*subject), *row); }
+    if (const Revocation* const row = all.find(*subject)) { revoked.add(*subject, *row); }
   }
   co_return json_response(revocations_json(revoked, *from, limit));
 }

@@ -20,6 +20,7 @@
 #include "broker/runtime/wall_clock.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/principal.hpp"
 #include "values/rate.hpp"
 #include "values/secret.hpp"
 
@@ -193,6 +194,7 @@ Answer store_token(std::shared_ptr<Connection> connection, TokenPut put, std::ui
 
 Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
   const auto thread = connection->thread_ptr();
+  name = std::string(values::bare_token_name(name));
   const auto query = Query::parse(request->query, {"timeout", "dry_run"});
   if (!query) { co_return to_response(bad_request(query.error())); }
   const auto options = change_options(*query, thread->limits());
@@ -222,6 +224,7 @@ Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
   const auto& thread = connection->thread_ptr();
   const auto timeout = timeout_of(*request, *thread);
   if (!timeout) { co_return to_response(timeout.error()); }
+  name = std::string(values::bare_token_name(name));
   if (const auto checked = check_token_name(name); !checked) { co_return to_response(checked.error()); }
   wire::TokenChange change{.name = std::move(name), .action = wire::TokenAction::remove};
   const Written written = co_await change_token(connection, std::move(change), *timeout);

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "values/principal.hpp"
 #include "values/secret.hpp"
 #include "wire/entry_limits.hpp"
 
@@ -11,7 +12,10 @@ namespace {
 
 /// A renewed token has the same name. It is a digest, so that no pack keeps the name of a person.
 std::uint64_t principal_digest(const Identity& identity) {
-  const values::Digest digest = values::sha256((identity.is_signed ? "jwt:" : "token:") + identity.name);
+  // Stored batches have the digest of exactly this text.
+  const std::string text =
+      identity.is_signed ? "jwt:jwt:" + values::subject_of(identity.name) : "token:" + identity.name;
+  const values::Digest digest = values::sha256(text);
   std::uint64_t number = 0;
   for (std::size_t i = 0; i < sizeof number; ++i) { number = (number << 8U) | digest[i]; }
   return number;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/service/access/self_publish.hpp"
+#include "values/principal.hpp"
 #include "values/secret.hpp"
 
 namespace weir::broker {
@@ -48,7 +49,7 @@ void Credentials::set_revoked(RevokedSubjects revoked) {
 }
 
 bool Credentials::is_revoked(const Identity& signed_in, std::uint64_t now_ms) const {
-  const Revocation* const row = revoked_.find(std::string_view(signed_in.name).substr(kSubjectPrefix.size()));
+  const Revocation* const row = revoked_.find(values::subject_of(signed_in.name));
   return row != nullptr && row->refuses(signed_in.issued_ms, now_ms);
 }
 

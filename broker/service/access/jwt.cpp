@@ -8,6 +8,7 @@
 #include "broker/service/access/jwt_claims.hpp"
 #include "broker/service/access/jwt_rights.hpp"
 #include "values/base64.hpp"
+#include "values/principal.hpp"
 #include "values/typed.hpp"
 
 namespace weir::broker {
@@ -126,7 +127,11 @@ std::expected<void, Failure> check_claims(const JwtClaims& claims, const JwtRule
   if (has_other_issuer(claims, rules)) {
     return refuse_jwt("has the issuer " + shown_claim(claims.text("iss")) + ", not " + shown_claim(rules.issuer));
   }
-  if (claims.text("sub").size() > wire::kSubjectBytesMax) { return refuse_jwt("has a subject above 255 bytes"); }
+  const std::string subject = claims.text("sub");
+  if (subject.size() > wire::kSubjectBytesMax) { return refuse_jwt("has a subject above 255 bytes"); }
+  if (values::is_ambiguous_subject(subject)) {
+    return refuse_jwt("has a subject that begins with jwt: or token:, as the names of other users and of tokens do");
+  }
   for (const RequiredClaim& required : rules.required) {
     if (required.value.empty() ? !claims.has_value(required.path) : !claims.has_value(required.path, required.value)) {
       return refuse_jwt("needs the claim " + required.text() + " (jwt.require)");
@@ -180,7 +185,7 @@ std::expected<Caller, Failure> verify_jwt(std::string_view token, const JwtRules
   if (const auto checked = check_claims(claims, rules); !checked) { return std::unexpected(checked.error()); }
   const auto expires_ms = check_lifetime(claims, rules, now_ms);
   if (!expires_ms) { return std::unexpected(expires_ms.error()); }
-  Identity identity{.name = std::string(kSubjectPrefix) + claims.text("sub"),
+  Identity identity{.name = values::user_name(claims.text("sub")),
                     .digest = signer->fingerprint(),
                     .grants = {},
                     .expires_ms = *expires_ms,

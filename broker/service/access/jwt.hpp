@@ -17,9 +17,6 @@
 
 namespace weir::broker {
 
-/// Before the subject, in the name of a JWT's owner. No stored token has a colon in its name.
-inline constexpr std::string_view kSubjectPrefix = "jwt:";
-
 /// The most for jwt.token_bytes: it fits into the 32 KiB that a Kafka client may send before it is authenticated.
 inline constexpr std::size_t kJwtBytesMax = std::size_t{28} << 10U;
 

@@ -7,6 +7,7 @@
 
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "values/event_marks.hpp"
+#include "values/principal.hpp"
 #include "values/secret.hpp"
 #include "values/stored_header.hpp"
 #include "values/typed.hpp"
@@ -48,15 +49,7 @@ std::string scoped_batch_key(const std::string& source, std::string_view key) {
 
 std::string own_source_of(const Identity& identity) {
   if (std::ranges::count(identity.grants, wire::Verb::publish_self, &wire::Grant::verb) == 0) { return {}; }
-  std::string source = identity.is_signed ? "" : "token:";
-  for (const char c : identity.name) {
-    if (c == '/' || c == '%') {
-      source += c == '/' ? "%2F" : "%25";
-    } else {
-      source += c;
-    }
-  }
-  return source;
+  return identity.is_signed ? identity.name : std::string(values::kTokenPrefix) + identity.name;
 }
 
 bool publishes_as_self(const Caller& caller, std::string_view topic) {

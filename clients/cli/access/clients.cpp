@@ -11,6 +11,7 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
 #include "values/json_slices.hpp"
+#include "values/principal.hpp"
 
 namespace weir::cli {
 namespace {
@@ -121,9 +122,9 @@ ExitCode run_connection_ls(const ClientListOptions& options, const Invocation& i
     say("these are " + std::to_string(listed->rows.size()) + " of " + std::to_string(listed->total) +
         "; --count 0 lists all");
   }
-  if (listed->rows.empty() && !options.principal.empty() && !options.principal.starts_with(kUserPrefix)) {
+  if (listed->rows.empty() && !options.principal.empty() && !values::is_ambiguous_subject(options.principal)) {
     say("--principal " + shell_word(options.principal) + " means a token; the user of this name is " +
-        shell_word(std::string(kUserPrefix) + options.principal));
+        shell_word(values::user_name(options.principal)));
   }
   if (listed->unreachable.empty()) { return ExitCode::ok; }
   return refuse("the connections of " + escape(CLI::detail::join(listed->unreachable, ", ")) +
@@ -170,16 +171,11 @@ std::string revocation_target(const std::string& subject) {
   return target;
 }
 
-/// The claim `sub` of a user who is named by it, or as lists show the user.
-std::string subject_of(const std::string& name) {
-  return name.starts_with(kUserPrefix) && name != kUserPrefix ? name.substr(kUserPrefix.size()) : name;
-}
-
 ExitCode run_revocation_add(const ClientListOptions& options, const Invocation& invocation) {
   const std::string body =
       R"({"for":)" + client::json_quoted(options.duration) + R"(,"ban":)" + (options.bans ? "true}" : "false}");
   const auto response = ask_for_change(invocation, {.method = "PUT",
-                                                    .target = revocation_target(subject_of(options.subject)),
+                                                    .target = revocation_target(options.subject),
                                                     .headers = {{"Content-Type", "application/json"}},
                                                     .body = body});
   if (!response) { return report(response.error()); }
@@ -190,16 +186,10 @@ ExitCode run_revocation_add(const ClientListOptions& options, const Invocation& 
   return ExitCode::ok;
 }
 
-/// A subject that `revocation ls` shows is meant as it is, even if it looks like a principal.
 ExitCode run_revocation_rm(const ClientListOptions& options, const Invocation& invocation) {
-  const auto lift = [&invocation](const std::string& subject) {
-    return ask_for_change(invocation, {.method = "DELETE", .target = revocation_target(subject), .headers = {}});
-  };
-  const auto as_given = lift(options.subject);
-  const bool is_missing = !as_given && as_given.error().problem && as_given.error().problem->status == 404;
-  const std::string subject = is_missing ? subject_of(options.subject) : options.subject;
-  return report_removal(invocation, subject == options.subject ? as_given : lift(subject),
-                        subject + " is no longer revoked");
+  const auto response =
+      ask_for_change(invocation, {.method = "DELETE", .target = revocation_target(options.subject), .headers = {}});
+  return report_removal(invocation, response, options.subject + " is no longer revoked");
 }
 
 }  // namespace
@@ -232,7 +222,7 @@ void add_revocations(CLI::App& parent, Invocation& invocation, ClientListOptions
   auto* ls = parent.add_subcommand("ls", "List the users who are signed out or banned");
   auto* rm = parent.add_subcommand("rm", "Lift a revocation");
   for (CLI::App* verb : {add, rm}) {
-    verb->add_option("SUBJECT", options.subject, "The user: the claim sub, such as ann, or as lists show it, jwt:ann")
+    verb->add_option("SUBJECT", options.subject, "The user, as lists and events show it (jwt:ann), or the claim sub")
         ->required()
         ->check(check_not_empty, "", "");
   }

@@ -2,14 +2,10 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "clients/cli/base/invocation.hpp"
 
 namespace weir::cli {
-
-/// Lists, logs and the `source` of events name a user by this and the claim `sub`.
-inline constexpr std::string_view kUserPrefix = "jwt:";
 
 struct ClientListOptions {
   std::string principal;

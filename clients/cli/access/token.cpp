@@ -11,7 +11,6 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
-#include "clients/cli/access/clients.hpp"
 #include "clients/cli/access/token_sign.hpp"
 #include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/read.hpp"
@@ -19,6 +18,7 @@
 #include "clients/cli/base/token_file.hpp"
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/principal.hpp"
 #include "values/secret.hpp"
 
 namespace weir::cli {
@@ -181,19 +181,20 @@ ExitCode run_token_ls(const Invocation& invocation) {
 }
 
 ExitCode run_token_rm(const TokenOptions& options, const Invocation& invocation) {
-  if (options.name.starts_with(kUserPrefix)) {
+  if (options.name.starts_with(values::kUserPrefix)) {
     return refuse(options.name + " is a user, not a token; sign the user out with: weir revocation add " +
                   shell_word(options.name) + " --for 24h" + broker_flags(invocation));
   }
+  const std::string name(values::bare_token_name(options.name));
   // It may be the secret alone, which must not travel in a URL.
-  if (!values::is_token_name(options.name)) { return refuse(kTokenNameRule); }
+  if (!values::is_token_name(name)) { return refuse(kTokenNameRule); }
   const auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
-  const auto removed = client::Client(*settings).ask_leader(token_request("DELETE", options.name));
+  const auto removed = client::Client(*settings).ask_leader(token_request("DELETE", name));
   if (!removed) { return report(removed.error()); }
   print_data(invocation.output() == Format::table
-                 ? escape(options.name) + " removed\n"
-                 : boost::json::serialize(boost::json::object{{"name", options.name}, {"removed", true}}) + "\n");
+                 ? escape(name) + " removed\n"
+                 : boost::json::serialize(boost::json::object{{"name", name}, {"removed", true}}) + "\n");
   return ExitCode::ok;
 }
 
