@@ -67,6 +67,7 @@ std::expected<void, std::string> ClientPorts::open() {
 }
 
 void ClientPorts::take_settings(const Config& config, const TokenSettings& tokens) {
+  if (config.admin) { service_.set_admin(*config.admin); }
   jwt_keys_.take(tokens);
   service_.set_limits(config.limits);
   http_.set_origins(config.origins);

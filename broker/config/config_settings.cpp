@@ -355,8 +355,8 @@ constexpr std::array kAccess = row::section(
                                      .values = "A file with one line: weir_NAME_SECRET, with at least 32 characters "
                                                "for the secret",
                                      .preset = "none",
-                                     .advice = "Use the same file on all members. [Who may do "
-                                               "what](api/access.md#rights) says how to create further tokens."},
+                                     .advice = "Use the same file on all members. It is read again on SIGHUP. [Who may "
+                                               "do what](api/access.md#rights) says how to create further tokens."},
                                     set_admin_token_file, [](const Config& c) { return c.tokens.admin_file; })});
 
 constexpr std::array kDisks = row::section(

@@ -57,10 +57,11 @@ bool RunningSettings::take(const Read& read, const Log& log) {
     log.info("a setting has changed", {{"setting", found.key}, {"value", found.value}, {"origin", found.origin}});
     in_force = found;
   }
-  const std::optional<AdminToken>& admin = loaded_.config.admin;
-  if (admin && read->config.admin && *admin != *read->config.admin) {
-    log.warn("a changed setting needs a restart",
-             {{"setting", "admin_token_file"}, {"origin", loaded_.config.tokens.admin_file}});
+  // A file with another name needs a restart, like any changed setting.
+  Config& config = loaded_.config;
+  if (read->config.tokens.admin_file == config.tokens.admin_file && read->config.admin != config.admin) {
+    config.admin = read->config.admin;
+    log.info("the admin token has changed", {{"name", config.admin->name}, {"file", config.tokens.admin_file}});
   }
   return true;
 }

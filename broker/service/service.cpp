@@ -125,6 +125,12 @@ void Service::set_jwt(const JwtRules& rules, const KeyRequest& request_key) {
   }
 }
 
+void Service::set_admin(const AdminToken& admin) {
+  for (const auto& thread : threads_) {
+    asio::post(thread->net(), [thread, admin] { thread->credentials().set_admin(admin); });
+  }
+}
+
 void Service::set_senders(const std::shared_ptr<const SenderTable>& table) {
   for (const auto& thread : threads_) {
     asio::post(thread->net(), [thread, table] { thread->set_senders(table); });

@@ -38,6 +38,8 @@ class Service {
   void set_revoked(const RevokedSubjects& revoked);
   /// See Credentials::set_jwt(). Any thread, one at a time.
   void set_jwt(const JwtRules& rules, const KeyRequest& request_key);
+  /// See Credentials::set_admin(). Any thread.
+  void set_admin(const AdminToken& admin);
   /// The settings of topics for senders, from NodeEvents::senders. Any thread.
   void set_senders(const std::shared_ptr<const SenderTable>& table);
   /// From NodeEvents::kafka_configs. Any thread.

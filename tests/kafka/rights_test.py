@@ -5,6 +5,7 @@ token."""
 import hashlib
 import itertools
 import json
+import signal
 import unittest
 
 import wire
@@ -266,6 +267,18 @@ class Rights(unittest.TestCase):
         self.assertEqual([client.is_closed() for client in clients], [True] * 3)
         self.assertEqual(self.connect().sign_in(token)["error"], wire.SASL_FAILED)
         self.assertEqual(len(other.values(topic)), 3)
+
+    def test_an_admin_token_that_a_reload_replaces_closes_its_connections(self):
+        with KafkaCluster(1, tokens=True) as cluster:
+            broker, successor = cluster.wait_for_leader(), new_token("admin")
+            port = cluster.kafka_port(broker)
+            with Client(port, token=cluster.admin) as leaked:
+                (cluster.folder / "admin.token").write_text(successor)
+                broker.process.send_signal(signal.SIGHUP)
+                self.assertTrue(leaked.is_closed())
+            with Client(port) as old, Client(port) as new:
+                self.assertEqual(old.sign_in(cluster.admin)["error"], wire.SASL_FAILED)
+                self.assertEqual(new.sign_in(successor)["error"], 0)
 
     def test_an_expired_token_closes_its_connections_unless_they_have_a_new_one(self):
         token, life_s = new_token("brief"), int(5 * wire.TIME_FACTOR)

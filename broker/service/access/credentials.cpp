@@ -31,10 +31,16 @@ Caller identity_of(const std::string& name, const Token& token) {
 
 Credentials::Credentials(const std::optional<AdminToken>& admin, JwtRules jwt)
     : jwt_(std::move(jwt)), needed_(admin || jwt_.has_keys()) {
-  if (!admin) { return; }
-  Identity identity{.name = admin->name, .digest = admin->digest, .grants = {}, .expires_ms = 0};
+  if (admin) { set_admin(*admin); }
+}
+
+void Credentials::set_admin(const AdminToken& admin) {
+  // Its connections are known by this very Identity, so an unchanged token must keep it.
+  if (admin_ && admin_->digest == admin.digest) { return; }
+  Identity identity{.name = admin.name, .digest = admin.digest, .grants = {}, .expires_ms = 0};
   identity.grants.push_back({.verb = wire::Verb::admin, .pattern = {}});
   admin_ = std::make_shared<const Identity>(std::move(identity));
+  ++version_;
 }
 
 void Credentials::set(std::shared_ptr<const TokenTable> table) {

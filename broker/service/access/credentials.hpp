@@ -39,7 +39,9 @@ class Credentials {
   /// Replaces the keys of signed tokens.
   void set_jwt(JwtRules jwt, KeyRequest request_key);
   [[nodiscard]] const JwtRules& jwt() const { return jwt_; }
-  /// Changes with each of these three.
+  /// Replaces the admin whose token is in a file.
+  void set_admin(const AdminToken& admin);
+  /// Changes with each of these four.
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
   /// False while there are no keys for JWTs and has never been a token: then anybody may do everything.

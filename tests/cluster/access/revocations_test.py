@@ -143,5 +143,35 @@ class Keys(unittest.TestCase):
                 self.assertEqual(len(kept.events(1)), 1)
 
 
+class AdminTokenFile(unittest.TestCase):
+    def test_a_reload_replaces_the_token_and_ends_its_connections(self):
+        cluster = self.enterContext(Cluster(1, start=False))
+        broker, leaked, successor = cluster["n1"], new_token("admin"), new_token("admin")
+        broker.give_secrets({"--admin-token-file": leaked})
+        file, broker.client.token = Path(broker.extra[-1]), leaked
+        cluster.start_all()
+        cluster.wait_for_leader()
+        socket = self.enterContext(subscribed(broker, leaked))
+        stream = self.enterContext(Stream(broker.http_port, INBOX, sse=True, headers=bearer(leaked)))
+
+        def reload(text, logged):
+            file.write_text(text)
+            broker.process.send_signal(signal.SIGHUP)
+            wait_until(lambda: logged in broker.log_text(), 30, logged)
+
+        reload(leaked, "reading the settings again")
+        reload("no token", "nothing has changed")
+        self.assertEqual(request(broker, leaked, INBOX, "POST", "1").status, 201)
+        self.assertEqual(len(socket.events(1)), 1)
+
+        reload(successor, "the admin token has changed")
+        self.assertEqual(last_words(socket)[1], 1008)
+        with self.assertRaises(Unreachable):
+            for _ in range(9):
+                stream.next_message()
+        wait_until(lambda: [status(broker, leaked), status(broker, successor)] == [401, 200], 30, "the new token")
+        self.assertNotIn("needs a restart", broker.log_text())
+
+
 if __name__ == "__main__":
     unittest.main()
