@@ -47,15 +47,14 @@ class Framer {
     std::string digests = {};
   };
 
-  [[nodiscard]] std::uint32_t end_of_span(const PublishView& request);
-  void add_frame(const PublishView& request, std::uint32_t first, std::uint32_t end);
-  void add_digests(const PublishView& request, std::uint32_t first, std::uint32_t end);
-  [[nodiscard]] std::optional<PublishView> finish(const PublishView& request);
+  [[nodiscard]] static std::uint32_t end_of_span(const PublishView& request, Progress& progress);
+  void add_frame(const PublishView& request, std::uint32_t first, std::uint32_t end, Progress& progress);
+  static void add_digests(const PublishView& request, std::uint32_t first, std::uint32_t end, Progress& progress);
+  [[nodiscard]] static std::optional<PublishView> finish(const PublishView& request, Progress& progress);
 
   std::size_t frame_bytes_min_;
   std::unique_ptr<ZSTD_CCtx_s, Closer> context_;  ///< made for the first frame
   std::vector<char> scratch_;                     ///< for a frame, and for its bodies again
-  Progress progress_;
 };
 
 }  // namespace weir::wire
