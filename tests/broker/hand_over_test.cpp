@@ -86,9 +86,10 @@ class FramedWrites : public PublishLanes {
   static constexpr std::size_t kBatchBytes = FramingQueue::kJobBytesMax / 4;
 
   FramedWrites() { gateway->set_backpressure({.wants_frames = true}); }
-  void write(std::uint64_t connection, const std::string& name, std::size_t body_bytes = 1) {
+  void write(std::uint64_t connection, const std::string& name, std::size_t body_bytes = 1,
+             std::uint32_t timeout_ms = 60'000) {
     lane->write(
-        connection, test::view_of({.events = {{.body = std::string(body_bytes, 'x')}}}), {.timeout_ms = 1'000},
+        connection, test::view_of({.events = {{.body = std::string(body_bytes, 'x')}}}), {.timeout_ms = timeout_ms},
         [this, name](const wire::Outcome& outcome) { outcomes.push_back(name + " " + test::text_of(outcome)); });
   }
   /// Returns how many jobs there were.
@@ -138,6 +139,18 @@ TEST_F(FramedWrites, OnlyTheJobsThatHaveStartedAreDoneOncePackingHasCaughtUp) {
   EXPECT_EQ(framed_bytes(), FramingQueue::kJobBytesMax);
 }
 
+TEST_F(FramedWrites, TheirTimeoutRunsWhileTheWorkersAreBusy) {
+  write(1, "started", FramingQueue::kJobBytesMax, 1);
+  write(1, "waits", kBatchBytes, 1);
+  write(1, "patient");
+  context.restart();
+  while (outcomes.size() < 2) { ASSERT_GT(context.run_one(), 0U); }
+  EXPECT_THAT(outcomes,
+              ElementsAre(testing::StartsWith("started overloaded"), testing::StartsWith("waits overloaded")));
+  EXPECT_EQ(work(), 1U);
+  EXPECT_EQ(outcomes.back(), "patient 0@1");
+}
+
 TEST_F(FramedWrites, ThoseThatWaitEndWithTheirNetThread) {
   auto net = std::make_unique<boost::asio::io_context>(1);
   lane = gateway->lane(net->get_executor(), workers.get_executor());
@@ -156,11 +169,11 @@ TEST(FramingQueues, KeepTheOrderOfJobsThatFinishInAnother) {
   FramingQueue queue;
   for (const char* id : {"a", "b", "c"}) {
     const test::Request batch{.events = {{.id = id, .body = std::string(wire::kBodyFrameBytesMin, 'x')}}};
-    queue.push(kConnection, {.request = test::view_of(batch), .options = {}, .done = nullptr, .pipeline = nullptr});
+    queue.push(kConnection, {.request = test::view_of(batch), .options = {}, .done = nullptr, .pipeline = nullptr}, {});
   }
   const auto ready_ids = [&queue] {
     std::string ids;
-    while (const auto write = queue.pop_ready()) {
+    while (const auto write = queue.pop_ready({})) {
       ids += std::get<wire::PublishView>(write->request).columns().id.at(0);
     }
     return ids;
@@ -176,6 +189,31 @@ TEST(FramingQueues, KeepTheOrderOfJobsThatFinishInAnother) {
   queue.finish(b);
   EXPECT_EQ(ready_ids(), "bc");
   EXPECT_FALSE(queue.holds(kConnection));
+}
+
+TEST(FramingQueues, DropLateWritesAndLeaveOthersTheRestOfTheirTimeout) {
+  const auto at = [](int ms) { return FramingQueue::Clock::time_point(std::chrono::milliseconds(ms)); };
+  FramingQueue queue;
+  const auto push = [&](std::uint64_t connection, std::uint32_t timeout_ms) {
+    const test::Request batch{.events = {{.body = std::string(FramingQueue::kJobBytesMax, 'x')}}};
+    queue.push(
+        connection,
+        {.request = test::view_of(batch), .options = {.timeout_ms = timeout_ms}, .done = nullptr, .pipeline = nullptr},
+        at(0));
+  };
+  push(1, 100);
+  push(1, 1'000);
+  push(2, 100);
+  const FramingQueue::Job started = queue.start_job(true).value();
+  EXPECT_EQ(queue.drop_late(at(99)).size(), 0U);
+  EXPECT_EQ(queue.drop_late(at(100)).size(), 2U);
+  EXPECT_EQ(queue.drop_late(at(200)).size(), 0U);
+  EXPECT_FALSE(queue.holds(2));
+  queue.finish(started);
+  queue.finish(queue.start_job(true).value());
+  EXPECT_EQ(queue.pop_ready(at(300)).value().options.timeout_ms, 700U);
+  EXPECT_FALSE(queue.pop_ready(at(300)).has_value());
+  EXPECT_FALSE(queue.holds(1));
 }
 
 /// A connection that pipelines: each turn of the net thread reads one request.

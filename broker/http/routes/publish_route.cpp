@@ -75,8 +75,9 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
   if (publish.expected_next && !publish.expected_partition) {
     lacks_partition = co_await connection->thread().gateway().call(&Node::has_partitions, publish.topic);
   }
-  // A restricted caller must receive its 403 or 429, and must learn nothing about the ids of other sources.
-  if (lacks_partition || connection->session()->is_restricted()) {
+  // A restricted caller must receive its 403 or 429, and must learn nothing about the ids of other sources. And when
+  // writes pile up, the wait for the outcome is the only backpressure short of a refusal.
+  if (lacks_partition || connection->session()->is_restricted() || !connection->fair().are_writes_unlimited()) {
     const Written written = co_await write_for(*connection, take_events(publish), publish.timeout_ms);
     if (!written) { co_return to_response(written.error()); }
     if (!std::holds_alternative<wire::Refused>(*written)) { co_return accepted(*status); }
@@ -90,8 +91,7 @@ Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishReq
   const auto refused = co_await certain_refusal(connection->thread_ptr(), std::move(asked));
   if (refused) { co_return to_response(*refused); }
   if (!connection->visitor().is_admitted()) { co_return to_response(connection->visitor().refusal()); }
-  connection->session()->write(take_events(publish), {.timeout_ms = publish.timeout_ms},
-                               [](const Written& /*written*/) {});
+  connection->session()->write_unacknowledged(std::move(publish.events).value(), {.timeout_ms = publish.timeout_ms});
   co_return accepted(*status);
 }
 

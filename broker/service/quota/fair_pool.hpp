@@ -59,10 +59,12 @@ class FairPool {
     std::size_t own = 0;    ///< what the client holds besides this request; only if it was not granted at once
     std::size_t share = 0;  ///< what it may hold; the same
   };
+  /// Whether half of the room is free, so that nobody is limited.
+  [[nodiscard]] bool is_unlimited() const { return held() <= room() / 2; }
   /// Whether `client` may have more for a request that holds `by_request` already. While half of the room is free, this
   /// is one comparison.
   [[nodiscard]] Ruling admit(ClientPlace client, std::size_t by_request = 0) {
-    if (held() <= room() / 2) { return {}; }
+    if (is_unlimited()) { return {}; }
     return admit(client, by_request, Clock::now());
   }
   [[nodiscard]] Ruling admit(ClientPlace client, std::size_t by_request, Clock::time_point now);

@@ -158,6 +158,11 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
   merger_->publish(event, options, holding_quota(bytes, Limit::ids, std::move(done)));
 }
 
+void ClientSession::write_unacknowledged(WriteRequest request, WriteOptions options) {
+  const WriteQuota quota = fair_.begin_write(fair_.has_reserved() ? quota_bytes(request) : 0);
+  write(std::move(request), options, [quota](const Written& /*written*/) { quota.give_back(); });
+}
+
 void ClientSession::write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done) {
   thread_->lane().write(origin_.number, std::move(change), options, std::move(done));
 }
@@ -225,7 +230,7 @@ Decision ClientSession::admit(WriteRequest& request) {
   auto* const events = std::get_if<wire::PublishView>(&request);
   if (events == nullptr) { return {}; }
   if (auto named = set_principal(caller(), *events); !named) { return named; }
-  if (auto admitted = reserved_bytes_ == 0 ? fair_.admit_write() : Decision{}; !admitted) { return admitted; }
+  if (auto admitted = fair_.has_reserved() ? Decision{} : fair_.admit_write(); !admitted) { return admitted; }
   if (auto paid = pay_rate(*events); !paid) { return paid; }
   return pay(events->bytes().size());
 }
@@ -245,7 +250,7 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
     return;
   }
   auto counted =
-      holding_quota(reserved_bytes_ == 0 ? quota_bytes(request) : 0, std::visit(TableOf{}, request), std::move(done));
+      holding_quota(fair_.has_reserved() ? 0 : quota_bytes(request), std::visit(TableOf{}, request), std::move(done));
   const auto* const events = std::get_if<wire::PublishView>(&request);
   if (events != nullptr && events->has_producers()) {
     if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }
@@ -259,16 +264,16 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
 
 PublishLane::Done ClientSession::holding_quota(std::size_t bytes, std::optional<Limit> table, Done done) {
   const auto sent_at = window_.sent(bytes) ? SteadyClock::now() : SteadyClock::time_point();
-  fair_.begin_write(bytes);
-  return [weak = weak_from_this(), bytes, table, sent_at, done = std::move(done)](wire::Outcome outcome) mutable {
+  return [weak = weak_from_this(), quota = fair_.begin_write(bytes), table, sent_at,
+          done = std::move(done)](wire::Outcome outcome) mutable {
+    quota.give_back();
     if (const auto self = weak.lock()) {
       --self->in_flight_;
       if (sent_at == SteadyClock::time_point()) {
-        self->window_.answered(bytes);
+        self->window_.answered(quota.bytes);
       } else {
-        self->window_.answered(bytes, outcome, sent_at, SteadyClock::now());
+        self->window_.answered(quota.bytes, outcome, sent_at, SteadyClock::now());
       }
-      self->fair_.end_write(bytes);
       if (const auto* refused = std::get_if<wire::Refused>(&outcome); refused != nullptr && table) {
         self->report(*refused, *table);
       }
@@ -286,19 +291,16 @@ void ClientSession::fail(Failure failure, Done done) {
 }
 
 Decision ClientSession::reserve(std::size_t bytes) {
-  fair_.end_write(std::exchange(reserved_bytes_, 0));
+  fair_.reserve(0);
   Decision admitted = fair_.admit_write();
-  if (admitted) {
-    reserved_bytes_ = std::max(bytes, kWriteBytesMin);
-    fair_.begin_write(reserved_bytes_);
-  }
+  if (admitted) { fair_.reserve(std::max(bytes, kWriteBytesMin)); }
   return admitted;
 }
 
 void ClientSession::release() {
   announced_bytes_.reset();
   is_screened_ = false;
-  fair_.end_write(std::exchange(reserved_bytes_, 0));
+  fair_.reserve(0);
 }
 
 bool ClientSession::is_saturated() const {

@@ -63,6 +63,8 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// The same for one valid event, which is copied. If the client pipelines many, they share requests. `expected`: the
   /// topic's next offset, if that matters.
   void publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options, Done done);
+  /// Like write(), for a caller that does not wait for the outcome: the write holds its quota beyond release().
+  void write_unacknowledged(WriteRequest request, WriteOptions options);
 
   /// For the wants of a claim, and for giving back a lease that nobody got. The caller has authorized the claim. It
   /// takes no quota and does not count as in flight, as it may wait long.
@@ -158,7 +160,6 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   Traffic traffic_;
   Origin origin_;
   FairClient fair_;
-  std::size_t reserved_bytes_ = 0;  ///< 0: nothing is reserved
   Throttle::Account account_;
   std::optional<std::size_t> announced_bytes_;  ///< that no write has used yet
   bool is_throttled_ = false;

@@ -15,6 +15,17 @@
 
 namespace weir::broker {
 
+/// What one write holds of the pending writes. Its memory stays in use if its connection closes, and so does this. It
+/// has no destructor, because a node that stops destroys unanswered writes after the pool.
+struct WriteQuota {
+  FairPool* pool = nullptr;
+  ClientPlace client{};
+  std::size_t bytes = 0;
+
+  /// Call this once, when the write has its outcome.
+  void give_back() const { pool->give_back(client, bytes); }
+};
+
 class FairClient {
  public:
   /// Counts the connection for its address until this object is destroyed. `server` outlives it.
@@ -40,9 +51,19 @@ class FairClient {
   [[nodiscard]] bool may_write() const { return rule().admission == Admission::granted; }
   /// The same, with the reason.
   [[nodiscard]] Decision admit_write() const;
+  /// False once so many writes are pending that clients have quotas.
+  [[nodiscard]] bool are_writes_unlimited() const { return server_.budget.writes().is_unlimited(); }
   /// Counts a write until it is answered.
-  void begin_write(std::size_t bytes) { writes_.add(bytes); }
-  void end_write(std::size_t bytes) { writes_.remove(bytes); }
+  [[nodiscard]] WriteQuota begin_write(std::size_t bytes) {
+    server_.budget.writes().add(place(), bytes);
+    return {.pool = &server_.budget.writes(), .client = place(), .bytes = bytes};
+  }
+  /// Counts a request that is yet to be decoded, in place of the one before, and at most until the connection ends.
+  void reserve(std::size_t bytes) {
+    writes_.clear();
+    writes_.add(bytes);
+  }
+  [[nodiscard]] bool has_reserved() const { return writes_.held() > 0; }
 
   /// Returns when a refusal may be sent. A client that came back before the time that it was told waits here, so that
   /// it does not keep this node busy with refusals.
@@ -58,7 +79,7 @@ class FairClient {
   const ClientPlace address_;
   PoolShare connection_;
   PoolShare authenticated_;  ///< holds 1 while the connection counts for a principal
-  PoolShare writes_;
+  PoolShare writes_;         ///< holds what is reserved
   Seat seat_ = Seat::normal;
   bool may_await_token_ = false;
   std::chrono::steady_clock::time_point expected_;  ///< when a refused client was told to come back

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <iterator>
 #include <utility>
@@ -21,6 +22,8 @@ constexpr std::chrono::milliseconds kTurnTime{4};
 /// Beyond these, waking the core costs little beside the requests themselves, and it should begin with them.
 constexpr std::size_t kGatheredMax = 32;
 constexpr std::size_t kGatheredBytesMax = std::size_t{8} << 10U;
+/// A write that waits for compression is refused at most this long after its timeout.
+constexpr std::chrono::milliseconds kLateCheckInterval{20};
 
 }  // namespace
 
@@ -35,13 +38,15 @@ void PublishLane::write(std::uint64_t connection, WriteRequest request, WriteOpt
     return;
   }
   if (!queue) { unframed_ = queue = std::make_shared<FramingQueue>(); }
-  queue->push(connection, std::move(write));
+  queue->push(connection, std::move(write), FramingQueue::Clock::now());
   advance(queue);
+  if (!std::exchange(refuses_late_, true)) { spawn(net_, refuse_late(shared_from_this())); }
 }
 
 void PublishLane::advance(const std::shared_ptr<FramingQueue>& queue) {
   while (auto job = queue->start_job(wants_frames_)) { compress(*std::move(job), queue); }
-  while (auto write = queue->pop_ready()) { add_ready(*std::move(write)); }
+  const auto now = FramingQueue::Clock::now();
+  while (auto write = queue->pop_ready(now)) { add_ready(*std::move(write)); }
 }
 
 // The worker keeps neither lane nor queue: what they own may only be destroyed on the net thread.
@@ -55,6 +60,24 @@ void PublishLane::compress(FramingQueue::Job job, std::shared_ptr<FramingQueue> 
     job.events = framer.framed(job.events);
     reply(std::move(job));
   });
+}
+
+asio::awaitable<void> PublishLane::refuse_late(std::shared_ptr<PublishLane> self) {
+  asio::steady_timer timer(self->net_);
+  while (!self->unframed_.expired()) {
+    timer.expires_after(kLateCheckInterval);
+    co_await timer.async_wait(kAwait);
+    const auto queue = self->unframed_.lock();
+    if (!queue) { break; }
+    auto answers = std::make_shared<Answers>();
+    for (Done& done : queue->drop_late(FramingQueue::Clock::now())) {
+      answers->push_back(
+          {std::move(done), wire::refusal(wire::RefusalKind::overloaded,
+                                          "it waited for compression until its timeout; nothing was stored")});
+    }
+    if (!answers->empty()) { self->arrived(std::move(answers)); }
+  }
+  self->refuses_late_ = false;
 }
 
 void PublishLane::add_ready(LaneWrite write) {

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/awaitable.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -62,6 +63,8 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   /// Starts the jobs that may start, and passes on the writes that are ready.
   void advance(const std::shared_ptr<FramingQueue>& queue);
   void compress(FramingQueue::Job job, std::shared_ptr<FramingQueue> queue);
+  /// Refuses the writes whose timeout passes while they wait for compression, until none waits.
+  static boost::asio::awaitable<void> refuse_late(std::shared_ptr<PublishLane> self);
   void add_ready(LaneWrite write);
   /// Hands the requests to the core after the first turn of the net thread that adds none to the `seen_count` there
   /// were, or when they are many.
@@ -87,6 +90,7 @@ class PublishLane : public std::enable_shared_from_this<PublishLane> {
   std::weak_ptr<Answers> arrived_;        ///< net thread; as many as there are writes under way
   std::size_t last_gathered_ = 0;         ///< net thread; the next hand-over is likely to have as many
   bool hands_out_ = false;
+  bool refuses_late_ = false;  ///< net thread; refuse_late() runs
 };
 
 }  // namespace weir::broker
