@@ -35,6 +35,16 @@ Errc errc_of(int code) {
   }
 }
 
+/// Whether to repeat a read or a write that has failed. A file system may take O_DIRECT and yet refuse the transfer, as
+/// overlayfs does, or need a larger alignment. Nothing was transferred then, and the page cache takes over.
+bool may_repeat_transfer(int descriptor) {
+  if (errno != EINVAL) { return errno == EINTR; }
+  const int flags = fcntl(descriptor, F_GETFL);
+  const bool was_direct = flags >= 0 && (flags & O_DIRECT) != 0 && go_through(Through::page_cache, descriptor);
+  errno = EINVAL;
+  return was_direct;
+}
+
 }  // namespace
 
 std::unexpected<Error> failure_errno(const std::string& path, const char* action) {
@@ -67,7 +77,7 @@ std::optional<FileSystemSize> file_system_size(const std::string& path) {
 
 std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out) {
   if (!error.text.starts_with(path)) { error.text = path + ": " + error.text; }
-  if (error.code == Errc::damaged) { error.text += way_out; }
+  if (error.code == Errc::damaged && !error.is_failed_read) { error.text += way_out; }
   if (error.path.empty()) { error.path = path; }
   return std::unexpected(std::move(error));
 }
@@ -103,7 +113,7 @@ bool go_through(Through way, int descriptor) {
 std::expected<void, Error> read_at(int descriptor, const std::string& path, std::uint64_t offset, std::span<char> out) {
   while (!out.empty()) {
     const ssize_t count = pread(descriptor, out.data(), out.size(), static_cast<off_t>(offset));
-    if (count < 0 && errno == EINTR) { continue; }
+    if (count < 0 && may_repeat_transfer(descriptor)) { continue; }
     // Some file systems report a wrong checksum of their own with other codes.
     if (count < 0 && (errno == EIO || errno == EUCLEAN || errno == EBADMSG)) {
       return std::unexpected(
@@ -125,7 +135,7 @@ std::expected<void, Error> write_at(int descriptor, const std::string& path, std
                                     std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t count = pwrite(descriptor, bytes.data(), bytes.size(), static_cast<off_t>(offset));
-    if (count < 0 && errno == EINTR) { continue; }
+    if (count < 0 && may_repeat_transfer(descriptor)) { continue; }
     if (count < 0) { return failure_errno(path, "write"); }
     if (count == 0) { return std::unexpected(Error{Errc::disk_full, path + ": no room to write it"}); }
     bytes.remove_prefix(static_cast<std::size_t>(count));

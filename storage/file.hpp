@@ -53,12 +53,12 @@ class File {
 inline constexpr const char* kUnreadableText =
     "a part of it cannot be read; is the disk failing? look at the kernel's log";
 
-/// The alignment of offsets, sizes and memory for reads and writes past the page cache. If a file system needs more, it
-/// answers EINVAL, and go_through(page_cache) still works.
+/// The alignment of offsets, sizes and memory for reads and writes past the page cache.
 inline constexpr std::size_t kDirectAlignment = 4096;
 
 enum class Through : std::uint8_t { page_cache = 1, disk = 2 };
-/// Applies to all later reads and writes of this descriptor. False: the file system supports only the page cache.
+/// The one way to direct I/O, for later reads and writes of this descriptor. If the file system refuses one of them,
+/// that and the following go through the page cache. False: it has refused at once.
 bool go_through(Through way, int descriptor);
 
 /// Like File::read_at, for a descriptor that is owned elsewhere; `path` is for the error's text.
@@ -83,7 +83,8 @@ struct FileSystemSize {
 /// Empty if it is unknown: the call has failed, or the file system names no size, as ramfs does.
 [[nodiscard]] std::optional<FileSystemSize> file_system_size(const std::string& path);
 
-/// Adds the file to the error and its text. For damage it also adds the way out, if one is given.
+/// Adds the file to the error and its text. For damage it also adds the way out, if one is given; but not for a failed
+/// read, which may pass.
 [[nodiscard]] std::unexpected<Error> in_file(const std::string& path, Error error, std::string_view way_out = {});
 
 /// Turns errno into an error about `path`.

@@ -84,12 +84,16 @@ std::expected<std::unique_ptr<LmdbLogStore>, Error> LmdbLogStore::open(const Opt
     return in_file(options.folder, {Errc::setup, "a segment has 256 KiB to 4 GiB"});
   }
   auto store = open_folder(options);
-  if (store || store.error().code != Errc::damaged || !options.rejoin) { return store; }
+  if (store || store.error().code != Errc::damaged) { return store; }
   const auto passed = has_passed(options.folder, store.error(), options.reread_pause);
   if (!passed) { return std::unexpected(passed.error()); }
   if (*passed) {
     store = open_folder(options);
     if (store || store.error().code != Errc::damaged || store.error().is_failed_read) { return store; }
+  }
+  if (!options.rejoin) {
+    if (store.error().is_failed_read) { store.error().text += kStillUnreadableAdvice; }
+    return store;
   }
   if (auto condemned = condemn_folder(options.folder, store.error()); !condemned) {
     return std::unexpected(std::move(condemned.error()));

@@ -16,6 +16,11 @@ namespace weir::storage {
 inline constexpr std::chrono::milliseconds kRereadPause{1'000};
 inline constexpr int kRereadsMax = 3;
 
+/// For the text of a failed read that has not passed, at a node that does not replace its data by itself.
+inline constexpr const char* kStillUnreadableAdvice =
+    "; repeated reads have failed too: repair the disk, or move the whole data folder away and start again, the node "
+    "then joins as a new member and copies from its peers (a cluster of one: restore a backup)";
+
 /// True if `error` is a failed read, and the disk returns every byte of its file after a pause. False: it is
 /// evidence of damage.
 [[nodiscard]] std::expected<bool, Error> has_passed(const std::string& folder, const Error& error,

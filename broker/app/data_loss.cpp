@@ -42,8 +42,8 @@ std::expected<DataLosses::Then, storage::Error> DataLosses::handle(const Config&
   }
   const auto passed = loss.of == DataLoss::Of::replica ? storage::has_passed(config.data, loss.cause) : false;
   if (!passed) { return std::unexpected(passed.error()); }
+  const Log log(config.log_level, config.log_format, config.node.name);
   if (*passed) {
-    const Log log(config.log_level, config.log_format, config.node.name);
     log.warn("a read error has passed; the node keeps its data", {{"why", loss.cause.text}});
     return loss.has_failed_write ? Then::exit : count_disk_fault();
   }
@@ -52,7 +52,12 @@ std::expected<DataLosses::Then, storage::Error> DataLosses::handle(const Config&
   if (const auto done = storage::condemn_folder(config.data, loss.cause, loss.old); !done) {
     return std::unexpected(done.error());
   }
-  if (!may_rejoin(config)) { return Then::exit; }
+  if (!may_rejoin(config)) {
+    if (loss.cause.is_failed_read) {
+      log.error("a stored file cannot be read", {{"why", loss.cause.text + storage::kStillUnreadableAdvice}});
+    }
+    return Then::exit;
+  }
   return loss.old == storage::OldData::kept ? count_disk_fault() : Then::restart;
 }
 

@@ -146,8 +146,8 @@ class FileRun final : public IdRun {
   }
   /// Opens the same file for reads past the page cache; nullopt if that is not possible.
   [[nodiscard]] std::optional<File> past_cache() const {
-    auto file = File::open(file_.path(), O_RDONLY | O_DIRECT);
-    return file ? std::optional(*std::move(file)) : std::nullopt;
+    auto file = File::open(file_.path(), O_RDONLY);
+    return file && go_through(Through::disk, file->descriptor()) ? std::optional(*std::move(file)) : std::nullopt;
   }
   /// Reads and verifies as many blocks as fit into `bytes`, through `past_cache` if that works.
   [[nodiscard]] std::expected<void, Error> read_blocks(std::uint64_t first, std::span<char> bytes,
@@ -244,11 +244,7 @@ class Writer {
     for (std::size_t at = 0; at < piece_.size(); at += kRunBlockBytes, ++blocks_) {
       store(piece_.data() + at, checksum_of_block({piece_.data() + at, kRunBlockBytes}, blocks_));
     }
-    const std::string_view piece(piece_.data(), piece_.size());
-    auto written = file_.write_at(end_, piece);
-    // Some file systems need a larger alignment than a page.
-    if (!written && go_through(Through::page_cache, file_.descriptor())) { written = file_.write_at(end_, piece); }
-    if (!written) { return written; }
+    if (auto written = file_.write_at(end_, {piece_.data(), piece_.size()}); !written) { return written; }
     end_ += piece_.size();
     piece_.clear();
     return file_.sync();

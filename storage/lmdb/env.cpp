@@ -344,8 +344,9 @@ void Env::write_ahead_to(std::uint64_t end) {
 // If this fails, flushes are only slower. It writes past the page cache, because copying zeros into the cache would
 // cost more than they gain.
 void Env::write_zeros(std::uint64_t begin, std::uint64_t end) const {
-  auto file = File::open(options_.path, O_WRONLY | O_DIRECT);
-  for (std::uint64_t at = begin; file && at < end; at += zeros().size()) {
+  auto file = File::open(options_.path, O_WRONLY);
+  if (!file || !go_through(Through::disk, file->descriptor())) { return; }
+  for (std::uint64_t at = begin; at < end; at += zeros().size()) {
     if (!file->write_at(at, zeros().substr(0, end - at))) { return; }
   }
 }

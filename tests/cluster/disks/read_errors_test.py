@@ -2,6 +2,8 @@
 """Reads that fail while no byte is harmed lose no acknowledged event, and neither does a library that cannot read the
 files (FAULTS 44; docs/design/log.md#damage)."""
 
+import os
+import random
 import shutil
 import sys
 import tempfile
@@ -9,15 +11,18 @@ import unittest
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+import skips
 from cluster import TIME_FACTOR, Cluster, binary, wait_until
 from commands import weir
 from damage import SCRUB_ALWAYS, files, flip, generation
 from failing_disk import THAT_KIND, FailingDisk, Fault
+from packing import PACK_SOON, wait_until_packed
 from workload import publish_numbered
 
 TOPIC = "orders"
 BODY = "x" * 10_000
 BOUND_S = 60
+ADVICE = "move the whole data folder away"
 
 
 class ReadErrors(unittest.TestCase):
@@ -99,8 +104,22 @@ class ReadErrors(unittest.TestCase):
         self.fail_reads_until([node], lambda broker: not broker.running())
         self.assertEqual(node.process.returncode, 1)
         self.assertTrue((node.data / "DAMAGED").exists())
+        self.assertEqual(node.log_text().count(ADVICE), 1)
         node.start()
         self.check_everything()
+
+    def test_the_advice_to_give_the_data_up_comes_only_after_repeated_reads_have_failed(self):
+        self.start(1)
+        (node,) = self.cluster
+        node.kill()
+        node.env = FailingDisk(node.data).env(Fault("read", "segment.mdb", 1, "EIO"))
+        node.start()
+        self.check_everything()
+        self.assertNotIn(ADVICE, node.log_text())
+        node.kill()
+        node.env = FailingDisk(node.data).env(Fault("read", "segment.mdb", 1, "EIO", THAT_KIND))
+        self.assertEqual(node.start().process.wait(BOUND_S * TIME_FACTOR), 1)
+        self.assertRegex(node.log_text(), f"repeated reads have failed too.*{ADVICE}")
 
     def test_recover_chooses_the_best_copy_and_deletes_none_that_may_be_ahead(self):
         (node, other), behind = self.leave_one_behind()
@@ -159,6 +178,27 @@ class ReadErrors(unittest.TestCase):
         node.start()
         self.check_everything()
         self.assertNotIn("DAMAGED", node.log_text())
+
+
+class RefusedDirectIo(unittest.TestCase):
+    def test_the_page_cache_takes_over_where_the_flag_is_taken_and_the_transfer_refused(self):
+        for call in ("write", "read"):
+            with self.subTest(call), Cluster(1, start=False) as cluster:
+                try:
+                    os.close(os.open(cluster.folder / "probe", os.O_CREAT | os.O_WRONLY | os.O_DIRECT))
+                except OSError:
+                    skips.skip("this file system refuses the flag")
+                (node,) = cluster
+                node.extra, node.data = PACK_SOON, cluster.folder / "n1-data"
+                disk = FailingDisk(node.data)
+                node.env = disk.env(Fault(call, "pack.new", 1, "EINVAL"))
+                cluster.start_all()
+                noise = [{"data": random.Random(number).randbytes(400_000).hex()} for number in range(4)]
+                self.assertEqual(cluster.wait_for_leader().client.publish_lines(TOPIC, noise).status, 201)
+                wait_until_packed([node])
+                self.assertTrue(disk.replay().is_hit)
+                self.assertNotIn("was not built", node.log_text())
+                self.assertEqual(len(node.client.events(TOPIC)), len(noise))
 
 
 if __name__ == "__main__":
