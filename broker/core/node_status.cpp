@@ -62,6 +62,8 @@ NodeStatus Node::status() const {
     status.disk = "the disk is full: this node takes no more events until there is room";
   } else if (parts_->replica.has_begun() && parts_->replica.disk_is_stalled()) {
     status.disk = "the disk hangs: " + parts_->replica.write_under_way_text();
+  } else if (const std::string_view why = parts_->packing.packer().lasting_failure(); !why.empty()) {
+    status.disk = "packing keeps failing, so the log grows: " + std::string(why);
   }
   status.warnings.clock = parts_->log_time.status();
   status.warnings.is_erasure_late_for_backup = parts_->packing.erasure().is_late_for_backup();

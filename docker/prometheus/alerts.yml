@@ -30,7 +30,7 @@ groups:
         expr: weir_disk_failing == 1
         for: 1m
         labels: { severity: page }
-        annotations: { summary: "The disk of {{ $labels.instance }} is full or hangs" }
+        annotations: { summary: "The disk of {{ $labels.instance }} is full, hangs, or takes no packs" }
       - alert: WeirDiskFilling
         expr: weir_disk_free_bytes / weir_disk_size_bytes < 0.1
         for: 5m

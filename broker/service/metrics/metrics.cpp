@@ -47,7 +47,7 @@ void add_node(MetricsText& out, const NodeStatus& status) {
         status.warnings.is_second_cluster ? 1 : 0);
   gauge("weir_setting_warnings", "Settings that differ between members, or do not fit the cluster.",
         status.warnings.settings.size());
-  gauge("weir_disk_failing", "1 while there is a problem with this node's disk: it is full, or it hangs.",
+  gauge("weir_disk_failing", "1 while there is a problem with this node's disk: it is full, hangs, or takes no packs.",
         status.disk.empty() ? 0 : 1);
   gauge("weir_clock_jump_seconds", "By how much this node's clock has jumped ahead, while log time ignores that.",
         status.warnings.clock.jump_ms / 1000);

@@ -118,7 +118,9 @@ std::string names_of(const Members& members) {
 }
 
 std::string complain_of_service(const MemberExam& member) {
-  if (metric(member, "weir_disk_failing") == 1) { return "has a disk that is full or hangs; see weir cluster status"; }
+  if (metric(member, "weir_disk_failing") == 1) {
+    return "has a disk that is full or hangs, or takes no packs; see weir cluster status";
+  }
   if (metric(member, "weir_digest_dispute") == 1) { return "takes no writes, as members' data differ; see its log"; }
   if (!member.standing.writes_refused.empty()) { return "takes no writes: " + member.standing.writes_refused; }
   if (metric(member, "weir_stale") == 1) {

@@ -267,6 +267,9 @@ class Operators(PackedBroker):
         self.assertGreater(self.broker.metric("weir_log_unpacked_bytes"), 5 * SEGMENT_BYTES)
         wait_until(lambda: self.broker.metric("weir_packs_pending") > 0, 20, "a pack is ordered")
         self.assertIn("of log to pack", self.weir("doctor"))
+        trouble = wait_until(lambda: self.ask("GET", "/readyz").get("disk"), 30, "the failures show in its health")
+        self.assertRegex(trouble, "packing keeps failing.*pack.new")
+        self.assertEqual(self.broker.metric("weir_disk_failing"), 1)
         stored = self.offsets("a")
         claim = self.ask("POST", "/v1/groups/g/claim?topic=b")
         self.ask("POST", "/v1/groups/g/commit", {name: claim[name] for name in ("lease", "cursor")})
@@ -275,6 +278,7 @@ class Operators(PackedBroker):
         obstacle.rmdir()
         wait_until(lambda: self.fill_log(64 * KIB).status == 201, 60, "events are taken again", every_s=0.05)
         self.assertEqual(self.offsets("a"), [*stored, len(stored)])
+        self.assertNotIn("disk", self.ask("GET", "/readyz"))
 
     def test_one_write_beyond_the_bound_of_the_log_is_packed_without_another(self):
         self.start("--pack-log-bytes", str(SEGMENT_BYTES))

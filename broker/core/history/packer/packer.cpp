@@ -11,6 +11,9 @@
 namespace weir::broker {
 namespace {
 
+/// With their pauses, this many failures span two seconds.
+constexpr unsigned kLastingFailures = 4;
+
 /// Takes an element of Packer::builds_.
 template <class Stage>
 [[nodiscard]] bool is_at(const auto& numbered_build) {
@@ -310,13 +313,20 @@ void Packer::failed(const std::string& what, const PackError& failure) {
   retry_.fail(clock_.steady_us());
   const storage::Errc code = failure.error.code;
   lacks_room_ = code == storage::Errc::disk_full;
+  failure_.clear();
   if (code == storage::Errc::damaged && failure.file != nullptr) {
     hooks_.trouble(failure);
   } else if (code == storage::Errc::damaged || code == storage::Errc::version) {
     life_.fail(failure.error);
   } else {
-    life_.notice(what + ", it is tried again: " + failure.error.text);
+    failure_ = failure.error.text;
+    life_.notice(what + ", it is tried again: " + failure_);
   }
+}
+
+std::string_view Packer::lasting_failure() const {
+  return retry_.failures() >= kLastingFailures && is_wanted(failed_job_) ? std::string_view(failure_)
+                                                                         : std::string_view();
 }
 
 }  // namespace weir::broker

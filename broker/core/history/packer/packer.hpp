@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 
 #include "broker/core/consensus/life.hpp"
@@ -51,6 +52,8 @@ class Packer : public Task {
   [[nodiscard]] bool is_writing() const;
   /// Whether the last attempt has failed for want of disk space.
   [[nodiscard]] bool lacks_room() const { return lacks_room_; }
+  /// Why packs cannot be built, once several attempts in a row have failed; otherwise empty.
+  [[nodiscard]] std::string_view lasting_failure() const;
   /// Whether the last attempt to build this pack has failed because the bucket did not give its inputs.
   [[nodiscard]] bool lacks_input(std::uint64_t number) const { return without_input_.contains(number); }
 
@@ -131,6 +134,7 @@ class Packer : public Task {
   bool lacks_room_ = false;
   std::map<std::uint64_t, Backoff> without_input_;  ///< these jobs wait, and the others go on
   std::uint64_t failed_job_ = 0;
+  std::string failure_;  ///< of that job; empty if it was damage, which is reported by itself
   Backoff retry_{Backoff::Limits{.first_us = 250'000, .longest_us = 4'000'000}};
   std::uint64_t packs_built_ = 0;
   std::uint64_t bytes_written_ = 0;
