@@ -15,6 +15,7 @@ import skips
 from cluster import TIME_FACTOR, wait_until
 from kafka_cluster import KafkaCluster
 from memory_watch import Watch, anonymous_mib
+from obsolete_zstd import obsolete_frames
 from wire import Claimed, Client, all_of, batch, errors, example, one_partition, request, response
 
 MIB = 1 << 20
@@ -180,6 +181,15 @@ class SmallNode(unittest.TestCase):
             with self.subTest(name), Client(self.port) as client:
                 self.assertEqual(client.produce(self.topic, wire.sealed(data, 1, codec))[0], wire.MESSAGE_TOO_LARGE)
         self.assertEqual(self.neighbour.produce(self.topic, wire.sealed(b"", 2**31 - 1))[0], wire.MESSAGE_TOO_LARGE)
+
+    def test_a_batch_in_an_obsolete_format_of_zstd_is_refused(self):
+        head_bytes = len(wire.sealed(b"", 1))
+        empty_frame = b"\x28\xb5\x2f\xfd\x20\0\1\0\0"
+        for version, obsolete in obsolete_frames(batch(b"old")[head_bytes:]).items():
+            for data in (obsolete, empty_frame + obsolete):
+                with self.subTest(version):
+                    error, _ = self.neighbour.produce(self.topic, wire.sealed(data, 1, wire.ZSTD))
+                    self.assertEqual(error, wire.INVALID_RECORD)
 
     def test_many_such_batches_on_many_connections_stay_within_the_budget(self):
         partitions = [{"records": wire.sealed(zstd_of_zeros(16), 1, wire.ZSTD)}] * 200

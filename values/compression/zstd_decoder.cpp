@@ -7,6 +7,8 @@ namespace weir::values {
 
 namespace {
 
+constexpr std::size_t kZstdMagicBytes = 4;
+
 DecompressError zstd_error(std::size_t result) {
   const ZSTD_ErrorCode code = ZSTD_getErrorCode(result);
   if (code == ZSTD_error_frameParameter_windowTooLarge) { return DecompressError::window_too_large; }
@@ -23,14 +25,19 @@ class ZstdDecoder final : public Decoder {
   std::expected<std::size_t, DecompressError> decode(std::span<char> out) override {
     if (context_ == nullptr) { return std::unexpected(DecompressError::no_memory); }
     while (true) {
-      const std::string_view unread = input_.peek();
+      const std::string_view unread = input_.peek(is_in_frame_ ? 1 : kZstdMagicBytes);
       if (unread.empty() && is_after_frame_) { return 0; }
+      // The library would also take the formats of zstd 0.5 to 0.7, whose decoders are obsolete.
+      if (!is_in_frame_ && unread.size() >= kZstdMagicBytes && detect_compression(unread) != Compression::zstd) {
+        return std::unexpected(DecompressError::malformed);
+      }
       ZSTD_inBuffer from{unread.data(), unread.size(), 0};
       ZSTD_outBuffer to{out.data(), out.size(), 0};
       const std::size_t result = ZSTD_decompressStream(context_, &to, &from);
       if (ZSTD_isError(result) != 0) { return std::unexpected(zstd_error(result)); }
       input_.consume(from.pos);
       is_after_frame_ = result == 0;
+      is_in_frame_ = !is_after_frame_;
       if (to.pos > 0) { return to.pos; }
       if (unread.empty() && !is_after_frame_) { return std::unexpected(DecompressError::truncated); }
     }
@@ -39,7 +46,8 @@ class ZstdDecoder final : public Decoder {
  private:
   CompressedInput input_;
   ZSTD_DCtx* context_;
-  bool is_after_frame_ = false;
+  bool is_in_frame_ = false;
+  bool is_after_frame_ = false;  ///< neither, before the first
 };
 
 }  // namespace

@@ -17,6 +17,7 @@ import zstandard
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from broker_client import payload
 from cluster import Cluster
+from obsolete_zstd import obsolete_frames
 from websocket_client import BINARY, CONTINUATION, PING, PONG, TEXT, WebSocket, frame
 
 EVENT_BYTES_MAX = 1 << 20
@@ -136,6 +137,15 @@ class Bodies(unittest.TestCase):
         self.assertEqual(response.status, 413)
         self.assertIn("window of more than 128 MiB", response.json()["detail"])
         self.assertEqual(self.client.pull("damaged").status, 404)
+
+    def test_no_frame_may_be_in_an_obsolete_format_of_zstd(self):
+        current, skippable = with_zstd([b"new"], 3), struct.pack("<II", 0x184D2A50, 1) + b"x"
+        for version, obsolete in obsolete_frames(b"old").items():
+            for before in (b"", current, skippable, current + skippable + current):
+                with self.subTest(version, before=before):
+                    self.assertEqual(self.post("frames", before + obsolete, "zstd").status, 400)
+        self.assertEqual(self.post("frames", skippable + current + skippable + current, "zstd").status, 201)
+        self.assertEqual([payload(event) for event in self.client.events("frames")], [b"newnew"])
 
     def test_other_codings_are_told_what_is_supported(self):
         for coding in ("br", "gzip, gzip"):
