@@ -221,7 +221,7 @@ class Completion {
     packs.threads = std::min<std::size_t>(packs.builds, processors_allowed());
     packs.builds = std::min(packs.builds, packs.threads + 1);
     if (!is_default("limits.old_reads_bytes_per_s")) { return; }
-    packs.old_reads_bytes_per_s = old_reads_bytes_per_s_for(std::thread::hardware_concurrency());
+    packs.old_reads_bytes_per_s = old_reads_bytes_per_s_for(processors_allowed());
   }
 
   void single() {

@@ -207,6 +207,8 @@ TEST(Config, ProcessorsAreWhatAffinityAndQuotasAllow) {
     CPU_SET(static_cast<std::size_t>(::sched_getcpu()), &one);
     ASSERT_EQ(::sched_setaffinity(0, sizeof one, &one), 0);
     EXPECT_EQ(processors_allowed(root), 1U);
+    EXPECT_EQ(load({}).value().config.node.packs.old_reads_bytes_per_s, std::size_t{16} << 20U)
+        << "whatever the machine has";
   }).join();
   write("proc/self/cgroup", "0::/pods/one\n");
   write("sys/fs/cgroup/pods/one/cpu.max", "max 100000\n");
