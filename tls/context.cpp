@@ -10,6 +10,7 @@
 
 #include "tls/tls_error.hpp"
 #include "values/secret.hpp"
+#include "values/text_file.hpp"
 
 namespace weir::tls {
 namespace {
@@ -35,11 +36,17 @@ Failed failed(const std::string& file, const std::string& what) {
     ERR_clear_error();
     return Failed(values::unreadable_file(file, system_error));
   }
-  // To OpenSSL, a read that fails looks like the end of the file.
-  if (std::ifstream again(file, std::ios::binary); again.ignore(kPemBytesMax).bad()) {
+  // To OpenSSL, a read that fails looks like the end of the file, and UTF-16 like a file without PEM.
+  std::ifstream again(file, std::ios::binary);
+  std::string start(2, ' ');
+  if (again.read(start.data(), std::ssize(start)).ignore(kPemBytesMax).bad()) {
     const int read_error = errno;
     ERR_clear_error();
     return Failed(values::unreadable_file(file, read_error));
+  }
+  if (const auto text = values::check_lines(start); !text) {
+    ERR_clear_error();
+    return Failed(file + ": " + text.error());
   }
   return Failed(values::shown_file_name(file) + ' ' + what + ": " + take_error().message());
 }

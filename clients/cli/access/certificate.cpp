@@ -24,6 +24,7 @@
 #include "clients/cli/base/output_file.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "tls/authority.hpp"
+#include "values/text_file.hpp"
 
 namespace weir::cli {
 namespace {
@@ -58,6 +59,7 @@ std::expected<std::string, std::string> read_pem_file(const std::string& path) {
   std::string text(kBytesMax, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));
   text.resize(static_cast<std::size_t>(in.gcount()));
+  if (const auto lines = values::check_lines(text); !lines) { return std::unexpected(path + ": " + lines.error()); }
   return text;
 }
 

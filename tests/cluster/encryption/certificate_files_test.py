@@ -111,6 +111,17 @@ class CertificateFiles(unittest.TestCase):
         for flags in (self.for_clients(rsa[0], ec[1]), self.for_members(rsa[0], ec[1])):
             self.assertIn(f"care: {ec[1]} holds no key that fits", self.doctor(flags))
 
+    def test_a_file_in_utf_16_is_refused_with_that_cause(self):
+        self.prepare(1)
+        files = [*self.leaf("n1"), self.root[0]]
+        saved = self.folder / "saved.pem"
+        for place, encoding in enumerate(("utf-16", "utf-16-le", "utf-16-be")):
+            with self.subTest(files[place].name):
+                saved.write_text(files[place].read_text(), encoding)
+                code, said = run(*self.n1.command(), *self.for_members(*files[:place], saved, *files[place + 1 :]))
+                self.assertEqual(code, 2, said)
+                self.assertRegex(said, f"{saved}: byte . is not UTF-8 text")
+
     def test_files_that_peers_would_refuse_never_replace_working_ones(self):
         self.prepare(1)
         live = self.leaf("live", key=["rsa:2048"])
