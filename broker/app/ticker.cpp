@@ -1,5 +1,6 @@
 #include "broker/app/ticker.hpp"
 
+#include <memory>
 #include <utility>
 
 namespace weir::broker {
@@ -12,7 +13,7 @@ Ticker::Due Ticker::due(Clock::time_point now, Clock::time_point next, Clock::du
 }
 
 Ticker::Ticker(const boost::asio::any_io_executor& executor, Clock::duration tick, std::function<void()> on_tick)
-    : timer_(executor), once_(executor), tick_(tick), on_tick_(std::move(on_tick)) {}
+    : timer_(executor), tick_(tick), on_tick_(std::move(on_tick)) {}
 
 void Ticker::start() {
   next_ = Clock::now() + tick_;
@@ -22,12 +23,11 @@ void Ticker::start() {
 void Ticker::stop() {
   stopped_ = true;
   timer_.cancel();
-  once_.cancel();
 }
 
 void Ticker::once_after(Clock::duration delay, std::function<void()> task) {
-  once_.expires_after(delay);
-  once_.async_wait([this, task = std::move(task)](const boost::system::error_code& code) {
+  const auto timer = std::make_shared<boost::asio::steady_timer>(timer_.get_executor(), delay);
+  timer->async_wait([this, timer, task = std::move(task)](const boost::system::error_code& code) {
     if (!code && !stopped_) { task(); }
   });
 }

@@ -26,7 +26,7 @@ class Ticker {
   Ticker(const boost::asio::any_io_executor& executor, Clock::duration tick, std::function<void()> on_tick);
   void start();
   void stop();
-  /// Runs `task` between ticks, for what cannot wait until the next one. It replaces a task that still waits.
+  /// Runs `task` between ticks, for what cannot wait until the next one.
   void once_after(Clock::duration delay, std::function<void()> task);
   /// During a callback: it follows the previous one at once, after a stall.
   [[nodiscard]] bool is_making_up() const { return is_making_up_; }
@@ -36,7 +36,6 @@ class Ticker {
   void fire();
 
   boost::asio::steady_timer timer_;
-  boost::asio::steady_timer once_;
   Clock::duration tick_;
   std::function<void()> on_tick_;
   Clock::time_point next_;

@@ -107,7 +107,6 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     if (parts_->replica.leads()) { peer_is_sending(peer, wire::FrameType::forward); }
     if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
-    parts_->reads.acknowledged(reply->applied);
     parts_->writes.receive(peer, std::move(*reply));
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
     parts_->writes.cluster_backlog().hear(peer, *backlog);
@@ -231,13 +230,14 @@ void Node::find_id(wire::IdClaim id,
                    std::move_only_function<void(std::expected<std::optional<wire::Claimed>, ReadError>)> done) {
   parts_->reads.find_id(std::move(id), std::move(done));
 }
-Currency Node::currency() const {
-  return parts_->reads.currency();
-}
-void Node::await_current(std::uint32_t timeout_ms, std::move_only_function<void(Currency)> done) {
-  parts_->reads.await_current(timeout_ms, std::move(done));
-}
 void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)> done) {
+  // A lone member does not lead while its disk hangs, but nobody else commits anything either.
+  if (parts_->replica.disk_is_stalled() && parts_->chores.readiness.has_caught_up() && !parts_->life.has_failed()) {
+    const raft::Raft& raft = parts_->replica.raft();
+    const bool is_alone = parts_->members.all().size() == 1 && parts_->members.include_self() &&
+                          raft.configuration_index() <= raft.commit_index();
+    if (is_alone && parts_->state.applied_index() >= raft.commit_index()) { return done(true); }
+  }
   parts_->reads.barrier(clock_.deadline_us(timeout_ms), std::move(done));
   settle_all();
 }
@@ -271,6 +271,9 @@ void Node::is_spelt_with_plus(const wire::IdClaim& id, SpellingDone done) {
 }
 Staleness Node::staleness() const {
   return parts_->chores.readiness.staleness();
+}
+bool Node::is_stale() const {
+  return parts_->reads.is_stale();
 }
 const LocalState& Node::state() const {
   return parts_->state;

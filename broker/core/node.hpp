@@ -15,7 +15,6 @@
 #include "broker/core/consensus/life.hpp"
 #include "broker/core/feature.hpp"
 #include "broker/core/members/membership.hpp"
-#include "broker/core/ports/currency.hpp"
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/quota_usage.hpp"
@@ -118,10 +117,6 @@ class Node {
   void follow(std::shared_ptr<RunListener> listener);
   /// Runs `done(true)` once the applied position is >= position, or `done(false)` after timeout_ms.
   void wait_applied(Position position, std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);
-  /// Any thread. Unless it is `current`, call await_current() before a read that is to be current.
-  [[nodiscard]] Currency currency() const;
-  /// Waits for up to timeout_ms until the writes that this node has acknowledged so far are applied here.
-  void await_current(std::uint32_t timeout_ms, std::move_only_function<void(Currency)> done);
   /// Linearizable barrier (ReadIndex). Runs `done(true)` once everything committed before the call is applied here, or
   /// `done(false)` if no leader confirmed that within timeout_ms.
   void barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)> done);
@@ -148,6 +143,8 @@ class Node {
   [[nodiscard]] NodeStatus status() const;
   /// As in status(), at no cost.
   [[nodiscard]] Staleness staleness() const;
+  /// Whether it had some staleness at the last tick. Any thread.
+  [[nodiscard]] bool is_stale() const;
   [[nodiscard]] Counters counters() const;
   /// Looks at no more topics than one turn of the core strand allows. A page may therefore be short, or even empty,
   /// without being the last.

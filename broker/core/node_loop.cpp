@@ -61,7 +61,7 @@ void Node::settle_all() {
   do {
     unsettled_ = false;
     parts_->reads.ask();
-    do { settle_replica(); } while (parts_->levels.raise() || parts_->writes.flush());
+    do { settle_replica(); } while (parts_->levels.raise() || parts_->writes.flush() || parts_->reads.ask());
     // A client that is answered may call again at once.
     parts_->reads.settle_barriers();
   } while (unsettled_ && !parts_->life.has_failed());

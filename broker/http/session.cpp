@@ -290,7 +290,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
     response = to_response(*refused);
   } else if (match->route->is(kByLeader) && request->has_token("prefer", "redirect")) {
     response = co_await redirect_to_leader(connection->thread_ptr(), request);
-  } else if (match->route->is(kReadsReplica | kReadsState)) {
+  } else if (match->route->is(kReadsEvents | kReadsState)) {
     response = co_await admit_read(connection, request, match->route);
   }
   if (!response && !match->route->is(kReadsBody)) { request->body.clear(); }

@@ -84,7 +84,7 @@ class Gateway {
   /// Node::counters, and those that the shell measures.
   boost::asio::awaitable<Counters> counters();
   /// Both take no turn of the core strand.
-  [[nodiscard]] Currency currency() const { return node_.currency(); }
+  [[nodiscard]] bool is_stale() const { return node_.is_stale(); }
   [[nodiscard]] StampClock::Reading stamps() const { return stamps_.read(); }
   /// For those who watch the consensus.
   [[nodiscard]] watch::View& consensus() { return consensus_; }

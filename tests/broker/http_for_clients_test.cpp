@@ -40,21 +40,21 @@ TEST(StreamEnd, NdjsonSaysFinishedOnlyOnRequest) {
   }
 }
 
-TEST(MinCursor, AReadWaitsForTheWriteThatItNames) {
+TEST(MinCursor, AStaleReadWaitsForTheWriteThatItNames) {
   const TestBroker broker;
   const std::string first = member(ask(broker, "POST /v1/events/a", "", "1").body, "cursor");
   const std::string second = "Weir-Min-Cursor: " + first.substr(0, first.find('.')) + ".2\r\n";
   for (const std::string target : {"/v1/events/a", "/v1/keys/a", "/v1/topics/a"}) {
-    const Reply reply = ask(broker, "GET " + target, second);
+    const Reply reply = ask(broker, "GET " + target + "?consistency=stale", second);
     EXPECT_EQ(member(reply.body, "type"), "urn:weir:problem:behind") << target;
   }
   ask(broker, "POST /v1/events/a", "", "2");
-  EXPECT_EQ(member(ask(broker, "GET /v1/keys/a", second).body, "offset"), "1");
+  EXPECT_EQ(member(ask(broker, "GET /v1/keys/a?consistency=stale", second).body, "offset"), "1");
 }
 
 TEST(MinCursor, OneOfAnotherEpochIsIgnoredAndOtherTextIsRefused) {
   const TestBroker broker;
-  EXPECT_EQ(ask(broker, "GET /v1/topics", "Weir-Min-Cursor: ezzzzzzzz.99\r\n").status, 200U);
+  EXPECT_EQ(ask(broker, "GET /v1/topics?consistency=stale", "Weir-Min-Cursor: ezzzzzzzz.99\r\n").status, 200U);
   EXPECT_EQ(ask(broker, "GET /v1/topics", "Weir-Min-Cursor: soon\r\n").status, 400U);
 }
 

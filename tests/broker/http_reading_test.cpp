@@ -91,12 +91,13 @@ TEST(Replay, WhatBreaksOffHasNoEnd) {
 TEST(Offsets, OneBeyondTheNextIsRefusedInEveryKindOfRead) {
   const TestBroker broker;
   publish_numbers(broker, "a", 0, 5);
-  for (const std::string query : {"", "&limit=1", "&wait=1h", "&follow=1", "&partition=0", "&consistency=stale"}) {
+  for (const std::string query : {"", "&limit=1", "&wait=1h", "&follow=1", "&partition=0"}) {
     const Reply reply = ask(broker, "GET /v1/events/a?from=6" + query);
     EXPECT_EQ(reply.status, 416U) << query;
     EXPECT_THAT(reply.body, AllOf(HasSubstr("offset-out-of-range"), HasSubstr(R"("offset":6,"next":5)"))) << query;
   }
   EXPECT_EQ(ask(broker, "GET /v1/events/a?from=6", kSse).status, 416U);
+  EXPECT_EQ(ask(broker, "GET /v1/events/a?from=6&consistency=stale").status, 200U) << "another node may have it";
   EXPECT_EQ(ask(broker, "GET /v1/events/a?from=5").status, 200U);
   EXPECT_EQ(ask(broker, "GET /v1/events/a?from=6&order=desc").status, 200U) << "the last event up to there";
   EXPECT_EQ(ask(broker, "GET /v1/events/none?from=1").status, 404U);
@@ -108,12 +109,13 @@ TEST(Consistency, EveryReadOfReplicatedStateTakesItAndACurrentNodeMarksNothing) 
   ask(broker, "POST /v1/events/a?id=x", "", "1");
   for (const std::string path : {"events/a?", "keys/a?", "ids/a?id=x&", "topics?limit=5&", "topics/a?", "defaults?",
                                  "delayed/a?", "groups?", "transactions?", "tokens?", "revocations?"}) {
-    for (const char* consistency : {"consistency=committed", "consistency=linear", "consistency=stale"}) {
+    for (const char* consistency : {"timeout=1s", "consistency=linear", "consistency=stale"}) {
       const Reply reply = ask(broker, "GET /v1/" + path + consistency);
       EXPECT_EQ(reply.status, 200U) << path << consistency << reply.body;
       EXPECT_EQ(reply.header("weir-stale"), "") << path << consistency;
     }
-    EXPECT_EQ(ask(broker, "GET /v1/" + path + "consistency=eventual").status, 400U) << path;
+    EXPECT_EQ(ask(broker, "GET /v1/" + path + "consistency=committed").status, 400U) << path;
+    EXPECT_EQ(ask(broker, "GET /v1/" + path + "timeout=soon").status, 400U) << path;
   }
 }
 

@@ -407,7 +407,7 @@ TEST(HttpServer, AFormingNodeSaysWhyItIsNotReady) {
   EXPECT_EQ(ready.status, 503U);
   EXPECT_TRUE(ready.body.contains("urn:weir:problem:forming")) << ready.body;
   EXPECT_EQ(ask(broker, "GET /healthz").status, 200U);
-  EXPECT_EQ(ask(broker, "GET /v1/events/a").status, 503U);
+  EXPECT_EQ(ask(broker, "GET /v1/events/a?timeout=20ms").status, 503U);
   const Reply publish = ask(broker, "POST /v1/events/a?timeout=20ms", "", "1");
   EXPECT_EQ(publish.status, 503U) << publish.body;
   EXPECT_TRUE(publish.body.contains("\"safe_to_retry\":true")) << publish.body;

@@ -72,6 +72,24 @@ TEST(Cluster, Fault009AMinorityAcknowledgesNothingAndShowsNothingUncommitted) {
   EXPECT_THAT(script.read(old_leader), ElementsAre("before", "majority"));
 }
 
+TEST(Cluster, Fault016APausedLeaderReadsWhatItsSuccessorHasAcknowledged) {
+  Script script;
+  SimNode& paused = script.leader();
+  SimNode& other = script.follower();
+  EXPECT_EQ(script.ask(paused, "a", "before"), "stored 0");
+  paused.pause(10 * kSecond);
+  std::optional<Position> shown;
+  paused.later(0, [&] {
+    paused.node().barrier(5'000, [&](bool confirmed) {
+      if (confirmed) { shown = paused.node().state().last_position(); }
+    });
+  });
+  script.run_for(3 * kSecond);
+  EXPECT_EQ(script.ask(other, "b", "meanwhile"), "stored 1");
+  ASSERT_TRUE(script.run_until([&] { return shown.has_value(); }, 15 * kSecond));
+  EXPECT_EQ(shown, Position{2});
+}
+
 TEST(Cluster, Fault010ALeaderThatCannotHearStepsDown) {
   Script script;
   SimNode& deaf = script.leader();

@@ -102,6 +102,8 @@ void Faults::strike_machine(SimNode& node, std::size_t kind) {
   if (kind < 74 && node.running()) {
     ++world_.history.coverage.pauses;
     node.pause(dice_.between(20, 2'000) * kMillisecond);
+    // It is served before the messages that tell the node what it has missed.
+    world_.checkers->clients.read_at(node);
   } else if (kind < 84 && node.running()) {
     ++world_.history.coverage.stalls;
     world_.history.note("stall", node.place());

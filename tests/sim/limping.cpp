@@ -17,9 +17,9 @@ constexpr std::uint64_t kFrozenUsMax = 6 * kSecond;
 constexpr std::size_t kBacklogEvents = 24;
 constexpr std::size_t kBacklogEventBytes = 100'000;
 
-/// Without a barrier, and without marking them as stale.
+/// Those with `consistency=stale`, and without marking them.
 bool serves_reads(SimNode& node) {
-  return node.running() && node.node().currency() == broker::Currency::current && node.node().status().caught_up;
+  return node.running() && !node.node().is_stale() && node.node().status().caught_up;
 }
 
 /// A member that was away needs a snapshot.

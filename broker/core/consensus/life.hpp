@@ -54,8 +54,8 @@ struct NodeEvents {
   /// A write is waiting, or long work has more steps: call Node::settle() soon, but not from this callback. Writes that
   /// arrive until then share a log entry and its flush. Required.
   std::function<void()> unsettled = {};
-  /// Call Node::settle() after this many microseconds. A later call may replace this one. Without this callback, a
-  /// leader announces each commit at once (CommitHold).
+  /// Call Node::settle() after this many microseconds. Without this callback, a leader announces each commit at
+  /// once (CommitHold), and each barrier is asked for at once (ReadBarriers).
   std::function<void(std::uint64_t us)> settle_after = {};
 };
 

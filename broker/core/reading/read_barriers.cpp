@@ -11,6 +11,8 @@ namespace {
 /// twice as long each time, up to a limit.
 constexpr std::uint64_t kAskAgainUs = 100'000;
 constexpr std::uint64_t kAskAgainUsMax = 1'000'000;
+/// Longer than a round trip within a data centre. Between distant members, no read waits for two questions in a row.
+constexpr std::uint64_t kQuestionHoldUs = 1'000;
 
 }  // namespace
 
@@ -21,6 +23,11 @@ void ReadBarriers::add(std::uint64_t deadline_us, Done done) {
   barriers_.emplace(++last_barrier_, std::move(barrier));
   by_deadline_.emplace(deadline_us, last_barrier_);
   by_ask_time_.emplace(0, last_barrier_);
+}
+
+std::uint64_t ReadBarriers::hold_us(std::uint64_t now_us) const {
+  const bool is_due = !by_ask_time_.empty() && by_ask_time_.begin()->first <= now_us;
+  return is_due && now_us < hold_until_us_ ? hold_until_us_ - now_us : 0;
 }
 
 std::optional<raft::ReadContext> ReadBarriers::ask(std::uint64_t now_us) {
@@ -35,10 +42,12 @@ std::optional<raft::ReadContext> ReadBarriers::ask(std::uint64_t now_us) {
     any = true;
   }
   if (!any) { return std::nullopt; }
+  hold_until_us_ = now_us + kQuestionHoldUs;
   return raft::ReadContext{.node = self_, .boot_nonce = boot_nonce_, .sequence = ++last_sequence_};
 }
 
 void ReadBarriers::ask_anew() {
+  hold_until_us_ = 0;
   for (const auto& [at_us, number] : std::exchange(by_ask_time_, {})) {
     Barrier& barrier = barriers_.at(number);
     barrier.ask_at_us = barrier.pause_us = 0;
@@ -47,6 +56,7 @@ void ReadBarriers::ask_anew() {
 }
 
 void ReadBarriers::confirmed(const raft::ReadContext& context, raft::Index index) {
+  if (context.sequence == last_sequence_) { hold_until_us_ = 0; }
   for (auto place = barriers_.upper_bound(last_confirmed_); place != barriers_.end(); ++place) {
     auto& [number, barrier] = *place;
     const bool asked = barrier.sequence != 0 && barrier.sequence <= context.sequence;

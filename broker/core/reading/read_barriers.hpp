@@ -21,6 +21,9 @@ class ReadBarriers {
   ReadBarriers(raft::NodeId self, std::uint64_t boot_nonce) : self_(self), boot_nonce_(boot_nonce) {}
 
   void add(std::uint64_t deadline_us, Done done);
+  /// For how much longer ask() should be put off, because the last question is in flight: the barriers that arrive
+  /// meanwhile then share the next one. 0 if nothing waits to be asked.
+  [[nodiscard]] std::uint64_t hold_us(std::uint64_t now_us) const;
   /// The question to Raft, for all barriers that have not been asked for, or too long ago; empty if there are none.
   [[nodiscard]] std::optional<raft::ReadContext> ask(std::uint64_t now_us);
   /// There is a new leader, which has had none of the questions.
@@ -49,6 +52,7 @@ class ReadBarriers {
   raft::NodeId self_;
   std::uint64_t boot_nonce_;
   std::uint64_t last_sequence_ = 0;
+  std::uint64_t hold_until_us_ = 0;            ///< 0 = the last question is not in flight
   std::map<std::uint64_t, Barrier> barriers_;  ///< in order of arrival
   std::uint64_t last_barrier_ = 0;
   std::uint64_t last_confirmed_ = 0;  ///< barriers are confirmed in order of arrival

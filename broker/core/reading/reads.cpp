@@ -105,23 +105,14 @@ void Reads::tick() {
     }
   }
   for (auto& done : expired) { done(false); }
-  gate_.expire(now_us);
-}
-
-void Reads::await_current(std::uint32_t timeout_ms, ReadGate::Done done) {
-  replica_.note_client();
-  gate_.pass(clock_.deadline_us(timeout_ms), std::move(done));
-  if (life_.has_failed()) { gate_.expire(UINT64_MAX); }
-}
-
-void Reads::acknowledged(raft::Index index) {
-  // A state that was loaded from disk has had no run of entries.
-  gate_.applied(state_.applied_index());
-  gate_.acknowledged(index);
 }
 
 void Reads::set_staleness(Staleness staleness) {
-  if (gate_.set_staleness(staleness)) { wake_everybody(); }
+  const bool is_stale = staleness != Staleness::none;
+  // Net threads keep the cache line for as long as nothing changes.
+  if (is_stale == is_stale_.load()) { return; }
+  is_stale_.store(is_stale);
+  if (is_stale) { wake_everybody(); }
 }
 
 void Reads::is_spelt_with_plus(const wire::IdClaim& id,
@@ -148,10 +139,19 @@ void Reads::barrier(std::uint64_t deadline_us, Reached done) {
   barriers_.add(deadline_us, std::move(done));
 }
 
-void Reads::ask() {
-  if (const auto context = barriers_.empty() ? std::nullopt : barriers_.ask(clock_.steady_us())) {
-    replica_.read_index(*context);
+bool Reads::ask() {
+  if (barriers_.empty()) { return false; }
+  const std::uint64_t now_us = clock_.steady_us();
+  if (const std::uint64_t hold_us = life_.has_timer() ? barriers_.hold_us(now_us) : 0; hold_us > 0) {
+    if (now_us >= ask_timer_us_) {
+      ask_timer_us_ = now_us + hold_us;
+      life_.settle_after(hold_us);
+    }
+    return false;
   }
+  const auto context = barriers_.ask(now_us);
+  if (context) { replica_.read_index(*context); }
+  return context.has_value();
 }
 
 void Reads::settle_barriers() {
@@ -192,7 +192,6 @@ void Reads::settled() {
     auto wait = applied_waits_.extract(applied_waits_.begin());
     wait.mapped().done(true);
   }
-  gate_.applied(state_.applied_index());
 }
 
 void Reads::wake() {
@@ -227,7 +226,6 @@ void Reads::stop(const std::string& /*why*/) {
   live_.interrupt();
   live_.flush(all_woken_at_);
   barriers_.abandon();
-  gate_.expire(UINT64_MAX);
   for (auto& [position, wait] : std::exchange(applied_waits_, {})) { wait.done(false); }
   waiters_.advance_all();
   waiters_.wake(waiters_.size());

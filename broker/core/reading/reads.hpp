@@ -3,6 +3,7 @@
 // Runs on the core strand. Everything that it is given outlives it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -19,11 +20,11 @@
 #include "broker/core/consensus/self.hpp"
 #include "broker/core/history/shelf/local_state.hpp"
 #include "broker/core/ports/reading.hpp"
+#include "broker/core/ports/status.hpp"
 #include "broker/core/reading/key_reads.hpp"
 #include "broker/core/reading/live_source.hpp"
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_barriers.hpp"
-#include "broker/core/reading/read_gate.hpp"
 #include "broker/core/reading/waiters.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -61,16 +62,14 @@ class Reads : public Task {
   /// The question goes to Raft with the next ask().
   void barrier(std::uint64_t deadline_us, Reached done);
 
-  [[nodiscard]] Currency currency() const { return gate_.currency(); }
-  void await_current(std::uint32_t timeout_ms, ReadGate::Done done);
-
-  // --- what the gate goes by
-  void acknowledged(raft::Index index);
+  /// Any thread, so that a read takes no turn of the core strand for it.
+  [[nodiscard]] bool is_stale() const { return is_stale_.load(); }
   /// When the node turns stale, long polls are woken, so that their clients can go to another member.
   void set_staleness(Staleness staleness);
 
   // --- barriers, around each Replica::next_output()
-  void ask();
+  /// True: Raft has been given a question.
+  bool ask();
   void leader_changed() { barriers_.ask_anew(); }
   void confirmed(const raft::ReadConfirmed& state) { barriers_.confirmed(state.context, state.index); }
   /// Answers barriers that are reached, and those past their deadline.
@@ -125,7 +124,8 @@ class Reads : public Task {
   Position all_woken_at_;          ///< the end of the log when an expiry last woke everybody
   std::multimap<Position, AppliedWait> applied_waits_;
   ReadBarriers barriers_;
-  ReadGate gate_;
+  std::uint64_t ask_timer_us_ = 0;  ///< when the timer for a held question fires
+  std::atomic<bool> is_stale_ = false;
 };
 
 }  // namespace weir::broker

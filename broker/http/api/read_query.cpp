@@ -203,15 +203,14 @@ Taken take_sizes(ReadQuery& plan, const Query& query) {
   return {};
 }
 
-Taken take_choices(ReadQuery& plan, const Request& request, const Query& query, const HttpLimits& limits) {
+Taken take_choices(ReadQuery& plan, const Query& query, const HttpLimits& limits) {
   const auto data = query.get("data");
   if (data && *data != "base64") { return refuse("data= can only be base64"); }
   if (data) { plan.data = DataForm::base64; }
   if (const auto text = query.get("consistency")) {
     const auto consistency = parse_consistency(*text);
     if (!consistency) { return std::unexpected(consistency.error()); }
-    // A node that is current serves such a read like any other.
-    if (*consistency != Consistency::stale || request.is_stale) { plan.consistency = *consistency; }
+    plan.consistency = *consistency;
   }
   if (const auto text = query.get("missing")) {
     const std::string missing = values::word(*text);
@@ -239,10 +238,9 @@ Taken take_choices(ReadQuery& plan, const Request& request, const Query& query, 
 
 std::expected<Consistency, Failure> parse_consistency(std::string_view text) {
   const std::string word = values::word(text);
-  if (word == "committed") { return Consistency::committed; }
   if (word == "linear") { return Consistency::linear; }
   if (word == "stale") { return Consistency::stale; }
-  return refuse("consistency must be committed, linear or stale, not " + values::quoted(text));
+  return refuse("consistency must be linear or stale, not " + values::quoted(text));
 }
 
 std::expected<From, std::string> parse_from(std::string_view given, std::uint64_t now_ms) {
@@ -364,7 +362,7 @@ std::expected<ReadQuery, Failure> parse_read(const Request& request, std::string
   if (taken) { taken = take_preference(plan, request, *query); }
   if (taken) { taken = take_removals(plan, *query); }
   if (taken) { taken = take_sizes(plan, *query); }
-  if (taken) { taken = take_choices(plan, request, *query, limits); }
+  if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
   auto filtered = take_filter(plan, filter_terms(*query));
   if (!filtered) { return refuse(std::move(filtered.error())); }
@@ -378,7 +376,7 @@ std::expected<ReadQuery, Failure> parse_key_read(const Request& request, std::st
   if (!query) { return refuse(query.error()); }
   ReadQuery plan;
   Taken taken = take_selector(plan, *query, topic);
-  if (taken) { taken = take_choices(plan, request, *query, limits); }
+  if (taken) { taken = take_choices(plan, *query, limits); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
   const std::string key(query->get_text("key").value_or(""));
   plan.filter = std::make_shared<const EventFilter>(EventFilter{.keys = {key}});

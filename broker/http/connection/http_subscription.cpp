@@ -8,20 +8,9 @@ namespace weir::broker::http {
 
 namespace {
 
-bool lacks_partition(const std::expected<OpenedRead, Failure>& opened) {
-  const auto name = opened ? opened->plan.single_topic() : std::nullopt;
-  return name && values::split_partition(*name).number >= opened->start.partitions;
-}
-
-/// Nobody waits for a partition, as for a topic. But this node may be the last to learn of it.
-boost::asio::awaitable<std::expected<OpenedRead, Failure>> open_existing(std::shared_ptr<ClientSession> session,
-                                                                         ReadPlan plan, HasLeft has_left) {
-  auto opened = co_await open_read(session, plan, has_left);
-  if (!lacks_partition(opened)) { co_return opened; }
-  if (plan.consistency == Consistency::committed) { plan.consistency = Consistency::linear; }
-  opened = co_await open_read(session, plan, has_left);
-  if (!lacks_partition(opened)) { co_return opened; }
-  co_return std::unexpected(no_partition(*plan.single_topic()));
+bool lacks_partition(const OpenedRead& opened) {
+  const auto name = opened.plan.single_topic();
+  return name && values::split_partition(*name).number >= opened.start.partitions;
 }
 
 }  // namespace
@@ -30,8 +19,10 @@ boost::asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>
     std::shared_ptr<ClientSession> session, ReadQuery query, HasLeft has_left) {
   Rendering rendering = query;
   ReadPlan plan = std::move(query);
-  auto opened = co_await open_existing(std::move(session), std::move(plan), std::move(has_left));
+  auto opened = co_await open_read(std::move(session), std::move(plan), std::move(has_left));
   if (!opened) { co_return std::unexpected(std::move(opened.error())); }
+  // Nobody waits for a partition, as for a topic.
+  if (lacks_partition(*opened)) { co_return std::unexpected(no_partition(*opened->plan.single_topic())); }
   // Without one sequence of offsets, a reader can only resume by cursor.
   const bool spans = opened->start.partitions > 1 && !opened->plan.selector->patterns.front().is_partition();
   if (spans && rendering.format != Format::sse) { rendering.cursor = ShowCursor::yes; }

@@ -114,7 +114,8 @@ std::string parameters_json(const Route& rule) {
   if (rule.is(kByLeader)) { names.emplace_back("prefer"); }
   if (rule.method == Method::delete_) { names.emplace_back("call_id"); }
   if (rule.is(kReadsState)) { names.emplace_back("consistency"); }
-  if (rule.is(kReadsReplica)) { names.emplace_back("min_cursor"); }
+  if (rule.is(kReadsState) && !std::ranges::contains(names, "timeout")) { names.emplace_back("timeout"); }
+  if (rule.is(kReadsEvents | kReadsState)) { names.emplace_back("min_cursor"); }
   std::string json;
   for (const std::string& name : names) { json += (json.empty() ? '[' : ',') + reference("parameters", name); }
   return json + ']';
@@ -123,7 +124,7 @@ std::string parameters_json(const Route& rule) {
 std::string success_json(const Route& rule, std::string_view listed) {
   std::vector<std::string> names = {"Weir-Request-Id", "Weir-Node"};
   add_listed(names, rule.operation->description, "headers");
-  if (rule.is(kReadsReplica | kReadsState)) { names.emplace_back("Weir-Stale"); }
+  if (rule.is(kReadsEvents | kReadsState)) { names.emplace_back("Weir-Stale"); }
   std::string json;
   JsonObject response(json);
   for (const JsonMember& member : json_members(listed)) {

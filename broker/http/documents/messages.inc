@@ -3,6 +3,7 @@ R"json({
   "sub": {"summary": "Subscribe to topics and patterns", "payload": {"type": "object", "required": ["op", "sid", "topic"], "properties": {
     "op": {"const": "sub"}, "rid": {"type": "integer"}, "sid": {"type": "integer", "description": "A number of your choice."}, "topic": {"type": ["string", "array"]},
     "partition": {"$ref": "#/components/schemas/Partition"}, "from": {"type": ["string", "integer"]}, "until": {"type": ["string", "integer"]}, "data": {"const": "base64"}, "removals": {"type": "boolean"},
+    "consistency": {"enum": ["linear", "stale"], "description": "`stale`: start at once, with this node's replica."},
     "key": {"type": ["string", "array"], "description": "Only events with one of these keys."}, "header": {"type": ["string", "array"], "description": "Each is `NAME:VALUE`. Only events that have one of the values of each name."},
     "key_base64": {"type": ["string", "array"], "description": "Further keys, which need not be UTF-8."}, "source": {"type": ["string", "array"], "description": "Only events from one of these sources."},
     "limit": {"type": "integer"}, "credit": {"type": "integer", "description": "How many events may be sent before the next credit."}

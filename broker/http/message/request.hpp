@@ -39,6 +39,7 @@ struct Request {
   std::uint64_t content_length = 0;  ///< for BodyCoding::length
   std::string body;
   bool has_url_token = false;              ///< its bearer token came as `?access_token=`
+  bool accepts_stale = false;              ///< it is a read with `consistency=stale`
   bool is_stale = false;                   ///< it accepts stale data, and this node's may be stale
   std::shared_ptr<const Identity> caller;  ///< who sent it (access/rights.hpp); null: anybody, as there are no tokens
 

@@ -179,7 +179,7 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
                                      " backups already; ask another node, or try again later")
                               .because_of(Limit::backups));
   }
-  const auto confirmed = co_await confirm_read(connection->thread_ptr(), request, *timeout_ms);
+  const auto confirmed = co_await confirm_read(connection, request);
   if (!confirmed) { co_return to_response(confirmed.error()); }
   Gateway& gateway = connection->thread().gateway();
   // Otherwise the entries behind the snapshot would be packed and removed while it is sent.

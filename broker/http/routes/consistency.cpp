@@ -1,15 +1,17 @@
 #include "broker/http/routes/consistency.hpp"
 
-#include <algorithm>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "broker/http/api/problem.hpp"
+#include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/session/barrier.hpp"
+#include "values/percent.hpp"
 
 namespace weir::broker::http {
 
@@ -20,72 +22,62 @@ constexpr std::string_view kMinCursorHeader = "weir-min-cursor";
 /// A healthy follower is one message behind. After this time, the client is better served by another member.
 constexpr std::uint32_t kFollowerWaitMs = 1000;
 
-/// Waits until this node has applied a write that the client made through another one.
-boost::asio::awaitable<Decision> await_min_cursor(std::shared_ptr<NetThread> thread, SharedRequest request) {
-  const auto cursor = parse_cursor(request->field(kMinCursorHeader).value_or(""));
-  if (!cursor) { co_return refuse("Weir-Min-Cursor is not a cursor that weir has issued"); }
+/// The decoded value of a parameter that the handler may not know. `part`: as query_part() returns it.
+std::optional<std::string> value_in(std::string_view part) {
+  if (part.empty()) { return std::nullopt; }
+  const std::string_view sent = part.substr(part.find('=') + 1);
+  return values::percent_decoded(sent).value_or(std::string(sent));
+}
+
+boost::asio::awaitable<Decision> await_min_cursor(std::shared_ptr<NetThread> thread, Cursor cursor) {
   const auto status = co_await thread->status();
   // A write of another epoch is in the restored log already, or will never be.
-  if (!status->epoch.empty() && cursor->epoch != status->epoch) { co_return Decision{}; }
-  const bool is_applied = co_await thread->gateway().call(&Node::wait_applied, cursor->position, kFollowerWaitMs);
+  if (!status->epoch.empty() && cursor.epoch != status->epoch) { co_return Decision{}; }
+  const bool is_applied = co_await thread->gateway().call(&Node::wait_applied, cursor.position, kFollowerWaitMs);
   if (is_applied) { co_return Decision{}; }
-  co_return std::unexpected(behind("position " + std::to_string(cursor->position.value) +
+  co_return std::unexpected(behind("position " + std::to_string(cursor.position.value) +
                                    " of Weir-Min-Cursor is not applied on this node yet; ask another node"));
-}
-
-/// Without a leader, no barrier would pass, although the node is not stale yet.
-boost::asio::awaitable<bool> may_be_stale(std::shared_ptr<NetThread> thread) {
-  const auto status = co_await thread->status();
-  if (!status->leader || thread->gateway().currency() == Currency::stale) { co_return true; }
-  const Decision current = co_await require_current(thread, kFollowerWaitMs);
-  co_return !current.has_value();
-}
-
-/// For routes that look at this node's tables themselves. open_read() does the same for events.
-boost::asio::awaitable<Decision> await_tables(std::shared_ptr<Connection> connection, SharedRequest request,
-                                              Consistency consistency) {
-  const std::shared_ptr<NetThread> thread = connection->thread_ptr();
-  const std::uint32_t timeout_ms = timeout_in(request->query, thread->limits().publish_timeout_ms);
-  Decision decision = co_await await_first_catch_up(thread, timeout_ms);
-  if (decision && consistency == Consistency::linear) {
-    decision = co_await pass_barrier(thread, timeout_ms);
-  } else if (decision && !request->is_stale) {
-    decision = co_await require_current(thread, timeout_ms);
-  }
-  // The rest of the log may have had the first token, or the end of this one.
-  if (decision && !connection->visitor().is_admitted()) { co_return std::unexpected(connection->visitor().refusal()); }
-  co_return decision;
 }
 
 }  // namespace
 
 boost::asio::awaitable<std::optional<Response>> admit_read(std::shared_ptr<Connection> connection,
                                                            std::shared_ptr<Request> request, const Route* route) {
-  constexpr std::string_view kName = "consistency=";
-  const std::string_view part = query_part(request->query, kName);
-  const auto consistency = parse_consistency(part.empty() ? "committed" : part.substr(kName.size()));
+  const std::string_view part = query_part(request->query, "consistency=");
+  const auto consistency = parse_consistency(value_in(part).value_or("linear"));
+  if (!consistency) { co_return to_response(consistency.error()); }
   if (route->is(kReadsState) && !part.empty()) {
-    if (!consistency) { co_return to_response(consistency.error()); }
     request->query.erase(static_cast<std::size_t>(part.data() - request->query.data()), part.size());
   }
-  const Consistency asked = consistency.value_or(Consistency::committed);
-  if (asked == Consistency::stale) { request->is_stale = co_await may_be_stale(connection->thread_ptr()); }
-  Decision decision;
-  if (route->is(kReadsReplica) && !request->is_stale && request->field(kMinCursorHeader)) {
-    decision = co_await await_min_cursor(connection->thread_ptr(), request);
+  const auto min_cursor_text = request->field(kMinCursorHeader);
+  const auto min_cursor = min_cursor_text ? parse_cursor(*min_cursor_text) : std::nullopt;
+  if (min_cursor_text && !min_cursor) {
+    co_return to_response(bad_request("Weir-Min-Cursor is not a cursor that weir has issued"));
   }
-  // The other routes pass a barrier of their own, unless they are served as stale.
-  if (decision && route->is(kReadsState) && (route->is(kReadsReplica) || request->is_stale)) {
-    decision = co_await await_tables(connection, request, asked);
+  // The barrier covers every cursor that was issued.
+  if (*consistency == Consistency::linear) { co_return std::nullopt; }
+  const std::shared_ptr<NetThread> thread = connection->thread_ptr();
+  if (min_cursor) {
+    const Decision reached = co_await await_min_cursor(thread, *min_cursor);
+    if (!reached) { co_return to_response(reached.error()); }
   }
-  if (!decision) { co_return to_response(decision.error()); }
+  const auto status = co_await thread->status();
+  request->accepts_stale = true;
+  request->is_stale = !status->leader || thread->gateway().is_stale();
   co_return std::nullopt;
 }
 
-boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<NetThread> thread, SharedRequest request,
-                                              std::uint32_t timeout_ms) {
-  if (request->is_stale) { co_return Decision{}; }
-  co_return co_await pass_barrier(std::move(thread), timeout_ms);
+boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<Connection> connection, SharedRequest request) {
+  const std::shared_ptr<NetThread> thread = connection->thread_ptr();
+  const auto timeout_ms =
+      parse_timeout(value_in(query_part(request->query, "timeout=")), thread->limits().publish_timeout_ms);
+  if (!timeout_ms) { co_return std::unexpected(timeout_ms.error()); }
+  auto waiting =
+      request->accepts_stale ? await_first_catch_up(thread, *timeout_ms) : pass_read_barrier(thread, *timeout_ms);
+  Decision decision = co_await std::move(waiting);
+  // What was applied meanwhile may have had the first token, or the end of this one.
+  if (decision && !connection->visitor().is_admitted()) { co_return std::unexpected(connection->visitor().refusal()); }
+  co_return decision;
 }
 
 }  // namespace weir::broker::http

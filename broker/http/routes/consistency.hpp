@@ -3,7 +3,6 @@
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
-#include <cstdint>
 #include <memory>
 #include <optional>
 
@@ -12,14 +11,14 @@
 
 namespace weir::broker::http {
 
-/// For the routes with kReadsReplica or kReadsState; empty if the handler may run. Sets Request::is_stale, and for
-/// kReadsState takes `consistency` out of the query.
+/// For the routes with kReadsEvents or kReadsState; empty if the handler may run. Sets Request::accepts_stale and
+/// is_stale, and for kReadsState takes `consistency` out of the query.
 [[nodiscard]] boost::asio::awaitable<std::optional<Response>> admit_read(std::shared_ptr<Connection> connection,
                                                                          std::shared_ptr<Request> request,
                                                                          const Route* route);
 
-/// pass_barrier() for the handler of a read, unless that is served as stale.
-[[nodiscard]] boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<NetThread> thread, SharedRequest request,
-                                                            std::uint32_t timeout_ms);
+/// A handler with kReadsState calls this once it has checked its input, and before it looks at this node's state.
+[[nodiscard]] boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<Connection> connection,
+                                                            SharedRequest request);
 
 }  // namespace weir::broker::http

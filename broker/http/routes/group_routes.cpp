@@ -195,12 +195,10 @@ Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string na
   co_return response;
 }
 
-// Both look-ups are linear reads, so that they include what was committed through other nodes.
 Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await confirm_read(thread, request, *timeout);
+  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery visible{.includes = [caller = request->caller](std::string_view name) {
     return allows(caller, wire::Verb::group, name);
@@ -214,9 +212,8 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
 
 Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await confirm_read(thread, request, *timeout);
+  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery only{.from = group, .last = group};
   const auto found = co_await thread->gateway().call(&ConsumerGroups::groups, only);

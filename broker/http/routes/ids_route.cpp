@@ -109,8 +109,7 @@ Answer id_find_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   auto parsed = parse_id_request(*request, topic, thread->limits());
   if (!parsed) { co_return to_response(parsed.error()); }
-  // Always a linear read: a 404 from a node that lags behind would be taken for "never stored".
-  const auto passed = co_await confirm_read(thread, request, parsed->timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const auto plus = co_await plus_in_id(thread, request->query, topic);
   if (!plus) { co_return to_response(plus.error()); }

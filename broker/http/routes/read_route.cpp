@@ -120,8 +120,9 @@ Answer pull(std::shared_ptr<Connection> connection, SharedRequest request,
            !connection->gone() && !connection->draining() && connection->visitor().is_admitted()) {
       co_await wait_for_events(connection, subscription, deadline);
       // That nothing has arrived at a stale node says nothing.
-      if (!request->is_stale && connection->thread().gateway().currency() == Currency::stale) {
-        Decision current = co_await require_current(connection->thread_ptr(), kWaitMsMax);
+      if (!request->accepts_stale && connection->thread().gateway().is_stale()) {
+        Decision current =
+            co_await pass_read_barrier(connection->thread_ptr(), connection->thread().limits().publish_timeout_ms);
         if (!current) {
           page = std::unexpected(std::move(current.error()));
           break;
@@ -191,9 +192,14 @@ Answer read_route(std::shared_ptr<Connection> connection, SharedRequest request,
     auto refused = co_await serve_event_source(connection, request, std::move(*plan));
     co_return refused;
   }
-  auto subscription = co_await open_subscription(connection, std::move(*plan));
+  const bool has_controls = mode == Mode::stream && format != Format::text;
+  auto subscription = co_await open_subscription(connection, *plan);
+  if (!subscription && has_controls && asks_for_goaway(subscription.error())) {
+    co_await send_stream_away(connection, request, std::move(*plan));
+    co_return already_sent();
+  }
   if (!subscription) { co_return to_response(subscription.error()); }
-  if (mode == Mode::stream && format != Format::text) {
+  if (has_controls) {
     StreamBeginning nothing_yet;
     co_await serve_stream(connection, request, *subscription, std::move(nothing_yet));
     co_return already_sent();

@@ -55,8 +55,8 @@ inline constexpr Traits kStoresEvents = 4U;   ///< its quota is taken before its
 inline constexpr Traits kReturnsEvents = 8U;  ///< like a GET, its response is withheld if the token has ended meanwhile
 inline constexpr Traits kUpgrades = 16U;      ///< may become a WebSocket
 inline constexpr Traits kHealthCheck = 32U;   ///< served beyond the limit of connections
-inline constexpr Traits kReadsReplica = 64U;  ///< served from this node's replica, so `Weir-Min-Cursor` applies
-/// Reads replicated state other than events, and takes `consistency`. Without kReadsReplica it calls confirm_read().
+inline constexpr Traits kReadsEvents = 64U;   ///< through open_read(), and so takes `consistency`
+/// Reads other replicated state. It takes `consistency` and `timeout`, and its handler calls confirm_read().
 inline constexpr Traits kReadsState = 128U;
 /// Also served without a token. Its handler then says no more than the status.
 inline constexpr Traits kOpenStatus = 256U;

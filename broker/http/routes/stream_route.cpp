@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "broker/http/api/answers.hpp"
+#include "broker/http/api/stream_text.hpp"
 #include "broker/http/connection/body_writer.hpp"
 #include "broker/http/connection/response_coding.hpp"
 #include "broker/service/read/cursor.hpp"
+#include "broker/service/session/barrier.hpp"
 
 namespace weir::broker::http {
 
@@ -60,20 +62,20 @@ void add_end_of_replay(Response& head, const HttpSubscription& subscription) {
   head.add_header("Weir-Applied", std::to_string(start.last_position.value));
 }
 
-Response stream_head(Format format, const NodeStatus& status) {
-  Response head{.content_type = std::string(content_type_of(format))};
+Response stream_head(const Rendering& rendering, const NodeStatus& status) {
+  Response head{.content_type = std::string(content_type_of(rendering.format))};
   head.add_header("X-Accel-Buffering", "no").add_header("Weir-Node", node_header(status));
+  if (rendering.says_finished && rendering.format == Format::ndjson) {
+    head.add_header("Preference-Applied", "finished");
+  }
   return head;
 }
 
 Response stream_head(const HttpSubscription& subscription, const NodeStatus& status) {
   const ReadScope& plan = subscription.delivery().plan();
-  Response head = stream_head(subscription.rendering().format, status);
+  Response head = stream_head(subscription.rendering(), status);
   if (const auto partition = subscription.partition()) {
     head.add_header("Weir-Partition", std::to_string(*partition));
-  }
-  if (subscription.rendering().says_finished && subscription.rendering().format == Format::ndjson) {
-    head.add_header("Preference-Applied", "finished");
   }
   if (plan.mode == Mode::replay) {
     add_end_of_replay(head, subscription);
@@ -84,11 +86,28 @@ Response stream_head(const HttpSubscription& subscription, const NodeStatus& sta
   return head;
 }
 
-/// Waits before the next attempt to open the stream.
-/// Retries until opening succeeds or fails for good. If the client leaves or the server drains, the failure stays
-/// transient.
+/// The whole body of a stream that has not passed its barrier. It has a cursor only if it began with one.
+std::string early_goaway(NetThread& thread, const ReadQuery& plan) {
+  std::string cursor;
+  std::string id;
+  if (const auto* const from = std::get_if<FromCursor>(&plan.from)) {
+    Cursor resumed = cursor_of(*from);
+    cursor = format_cursor(resumed);
+    resumed.left = plan.left;
+    id = format_cursor(resumed);
+  }
+  const StreamText text(plan.format, {}, plan.data, plan.cursor);
+  std::string body;
+  text.append_opening(body, id);
+  text.append_control(body, "goaway", goaway_members(thread.departures().take_destination(), cursor), id);
+  return body;
+}
+
+/// Retries until opening succeeds or fails for good, and waits for the barrier until `deadline`. After that, or if the
+/// client leaves or the server drains, the failure stays transient.
 asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_patiently(
-    std::shared_ptr<Connection> connection, BodyWriter* writer, ReadQuery plan, Failure failure) {
+    std::shared_ptr<Connection> connection, BodyWriter* writer, ReadQuery plan, Failure failure,
+    Clock::time_point deadline) {
   std::expected<std::shared_ptr<HttpSubscription>, Failure> opened = std::unexpected(std::move(failure));
   const HasLeft has_left = [connection] { return connection->gone(); };
   while (!opened && opened.error().is_transient()) {
@@ -96,7 +115,13 @@ asio::awaitable<std::expected<std::shared_ptr<HttpSubscription>, Failure>> open_
     const bool written = co_await writer->write(std::move(comment));
     const bool leaves = connection->gone() || connection->draining() || !connection->visitor().is_admitted();
     if (!written || leaves) { break; }
-    co_await connection->interrupted().wait(Clock::now() + kOpenPause);
+    if (asks_for_goaway(opened.error())) {
+      const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Clock::now());
+      if (left.count() <= 0) { break; }
+      plan.timeout_ms = static_cast<std::uint32_t>(left.count());
+    } else {
+      co_await connection->interrupted().wait(Clock::now() + kOpenPause);
+    }
     opened = co_await HttpSubscription::open(connection->session(), plan, has_left);
   }
   co_return opened;
@@ -144,7 +169,16 @@ asio::awaitable<void> serve_stream(std::shared_ptr<Connection> connection, Share
   co_await body.run(std::move(beginning));
 }
 
+asio::awaitable<void> send_stream_away(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan) {
+  const auto status = co_await connection->thread().status();
+  BodyWriter writer(connection, request);
+  std::string text = writer.head(stream_head(plan, *status));
+  text += writer.piece(early_goaway(connection->thread(), plan)) + writer.end();
+  co_await writer.write(std::move(text));
+}
+
 Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan) {
+  const auto deadline = Clock::now() + std::chrono::milliseconds(plan.timeout_ms);
   plan.timeout_ms = std::min(plan.timeout_ms, kHeadTimeoutMs);
   auto opened = co_await open_subscription(connection, plan);
   if (opened) {
@@ -158,15 +192,18 @@ Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest 
   const auto status = co_await connection->thread().status();
   BodyWriter writer(connection, request);
   const OpenStream open(connection, plan.mode);
-  std::string head = writer.head(stream_head(plan.format, *status));
+  std::string head = writer.head(stream_head(plan, *status));
   const bool begun = co_await writer.write(std::move(head));
   if (!begun) { co_return already_sent(); }
   Failure failure = opened.error();
-  opened = co_await open_patiently(connection, &writer, std::move(plan), std::move(failure));
+  opened = co_await open_patiently(connection, &writer, plan, std::move(failure), deadline);
   if (opened) {
     StreamBody body(connection, writer, *std::move(opened), {}, nullptr);
     StreamBeginning nothing_yet;
     co_await body.run(std::move(nothing_yet));
+  } else if (asks_for_goaway(opened.error())) {
+    std::string last = writer.piece(early_goaway(connection->thread(), plan)) + writer.end();
+    co_await writer.write(std::move(last));
   } else if (!opened.error().is_transient()) {
     std::string last = "event: problem\nid: " + std::string(kNoMoreId) + "\ndata: " + to_json(opened.error()) + "\n\n";
     last = writer.piece(std::move(last)) + writer.end();

@@ -47,6 +47,9 @@ boost::asio::awaitable<void> wait_for_events(std::shared_ptr<Connection> connect
 boost::asio::awaitable<void> serve_stream(std::shared_ptr<Connection> connection, SharedRequest request,
                                           std::shared_ptr<HttpSubscription> subscription,
                                           StreamBeginning beginning = {});
+/// Responds with a stream that has nothing but `goaway`.
+boost::asio::awaitable<void> send_stream_away(std::shared_ptr<Connection> connection, SharedRequest request,
+                                              ReadQuery plan);
 /// An EventSource stops for good at any status but 200. So while this node cannot serve it yet, it gets comments, and
 /// it learns of a permanent failure from an event. Only an invalid request is answered with its problem.
 Answer serve_event_source(std::shared_ptr<Connection> connection, SharedRequest request, ReadQuery plan);

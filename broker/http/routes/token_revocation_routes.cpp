@@ -162,7 +162,7 @@ std::string revocations_json(const RevokedSubjects& revoked, std::uint64_t from,
 
 Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"subject", "limit", "from"});
+  const auto query = Query::parse(request->query, {"subject", "limit", "from", "timeout"});
   if (!query) { co_return to_response(bad_request(query.error())); }
   const std::uint64_t limit = parse_unsigned(query->get("limit").value_or("100")).value_or(0);
   if (limit == 0 || limit > kListedRevocationsMax) {
@@ -170,7 +170,7 @@ Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest r
   }
   const auto from = values::parse_count(query->get("from").value_or("0"), 0, kNumberLimit);
   if (!from) { co_return to_response(bad_request("from must be the `next` of a page")); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   RevokedSubjects revoked = thread->credentials().revoked();
   if (const auto user = query->get("subject")) {

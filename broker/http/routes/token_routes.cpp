@@ -238,9 +238,8 @@ Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 Answer tokens_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto passed = co_await confirm_read(thread, request, *timeout);
+  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   std::string json = R"({"tokens":[)";
   const auto table = thread->credentials().table();

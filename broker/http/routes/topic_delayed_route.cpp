@@ -46,7 +46,7 @@ struct DelayedPage {
 
 std::expected<DelayedPage, Failure> parse_delayed(const Request& request, std::string_view topic) {
   if (const auto checked = check_topic(topic); !checked) { return refuse(checked.error()); }
-  const auto query = Query::parse(request.query, {"after", "limit"});
+  const auto query = Query::parse(request.query, {"after", "limit", "timeout"});
   if (!query) { return refuse(query.error()); }
   const auto after = parse_unsigned(query->get("after").value_or("0"));
   if (!after) { return refuse("after must be the 'next' of this route's last response"); }
@@ -77,7 +77,7 @@ Answer delayed_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   auto page = parse_delayed(*request, topic);
   if (!page) { co_return to_response(page.error()); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const auto known = co_await thread->gateway().call(&Node::topic, topic);
   const std::uint64_t count = known ? known->delayed : 0;

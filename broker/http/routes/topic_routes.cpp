@@ -71,17 +71,15 @@ struct Listing {
   std::string after;
   std::optional<std::uint64_t> limit;  ///< none: all of them
   std::optional<TopicLevel> level;     ///< with `delimiter`
-  bool is_stale = false;               ///< as in Request
 };
 
 std::expected<Listing, Failure> parse_listing(const Request& request) {
-  const auto query = Query::parse(request.query, {"prefix", "limit", "after", "delimiter"});
+  const auto query = Query::parse(request.query, {"prefix", "limit", "after", "delimiter", "timeout"});
   if (!query) { return std::unexpected(bad_request(query.error())); }
   Listing listing{.visible = VisibleTopics(request.caller, std::string(query->get("prefix").value_or(""))),
                   .after = std::string(query->get("after").value_or("")),
                   .limit = std::nullopt,
-                  .level = std::nullopt,
-                  .is_stale = request.is_stale};
+                  .level = std::nullopt};
   if (const auto limit = query->get("limit")) {
     listing.limit = parse_unsigned(*limit);
     if (!listing.limit || *listing.limit == 0 || *listing.limit > kTopicsLimitMax) {
@@ -143,47 +141,30 @@ asio::awaitable<TopicPage> next_page(std::shared_ptr<NetThread> thread, std::sha
   co_return page;
 }
 
-/// Applies everything committed before it reports that there are no topics.
-asio::awaitable<std::expected<TopicPage, Failure>> first_page(std::shared_ptr<NetThread> thread,
-                                                              std::shared_ptr<Listing> listing, std::size_t count_max) {
-  const std::string after = listing->after;
-  TopicPage page = co_await next_page(thread, listing, count_max);
-  if (!page.topics.empty() || listing->is_stale) { co_return page; }
-  auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
-  if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  listing->after = after;
-  page = co_await next_page(thread, listing, count_max);
-  co_return page;
-}
-
 /// Returns at most `limit` topics, in one answer.
-asio::awaitable<std::expected<Response, Failure>> limited(std::shared_ptr<NetThread> thread,
-                                                          std::shared_ptr<Listing> listing) {
+Answer limited(std::shared_ptr<NetThread> thread, std::shared_ptr<Listing> listing) {
   const std::size_t limit = *listing->limit;
-  auto page = co_await first_page(thread, listing, limit);
-  if (!page) { co_return std::unexpected(std::move(page.error())); }
+  TopicPage page = co_await next_page(thread, listing, limit);
   TopicsText text(*thread);
   std::size_t count = 0;
   while (true) {
-    text.append(page->topics);
-    count += page->topics.size();
-    if (page->next_after.empty() || count == limit) { break; }
-    *page = co_await next_page(thread, listing, limit - count);
+    text.append(page.topics);
+    count += page.topics.size();
+    if (page.next_after.empty() || count == limit) { break; }
+    page = co_await next_page(thread, listing, limit - count);
   }
-  text.end(page->next_after);
+  text.end(page.next_after);
   co_return http::json_response(text.take());
 }
 
 /// Returns one level. Its totals take a look at every visible topic below it, one page in each turn of the core.
-asio::awaitable<std::expected<Response, Failure>> one_level(std::shared_ptr<NetThread> thread,
-                                                            std::shared_ptr<Listing> listing) {
-  auto page = co_await first_page(thread, listing, kNoLimit);
-  if (!page) { co_return std::unexpected(std::move(page.error())); }
+Answer one_level(std::shared_ptr<NetThread> thread, std::shared_ptr<Listing> listing) {
+  TopicPage page = co_await next_page(thread, listing, kNoLimit);
   TopicLevel& level = *listing->level;
   while (true) {
-    for (TopicInfo& topic : page->topics) { level.add(std::move(topic)); }
-    if (page->next_after.empty()) { break; }
-    *page = co_await next_page(thread, listing, kNoLimit);
+    for (TopicInfo& topic : page.topics) { level.add(std::move(topic)); }
+    if (page.next_after.empty()) { break; }
+    page = co_await next_page(thread, listing, kNoLimit);
   }
   TopicsText text(*thread);
   text.append(level.topics());
@@ -317,31 +298,30 @@ Answer make_sure_of(std::shared_ptr<Connection> connection, SharedRequest reques
 Answer topics_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   auto listing = parse_listing(*request);
   if (!listing) { co_return to_response(listing.error()); }
+  const auto passed = co_await confirm_read(connection, request);
+  if (!passed) { co_return to_response(passed.error()); }
   const auto thread = connection->thread_ptr();
   const auto asked = std::make_shared<Listing>(*std::move(listing));
   if (asked->level || asked->limit) {
     auto listed = asked->level ? one_level(thread, asked) : limited(thread, asked);
-    auto response = co_await std::move(listed);
-    if (!response) { co_return to_response(response.error()); }
-    co_return *std::move(response);
+    co_return co_await std::move(listed);
   }
-  auto page = co_await first_page(thread, asked, kNoLimit);
-  if (!page) { co_return to_response(page.error()); }
-  if (page->next_after.empty()) {
+  TopicPage page = co_await next_page(thread, asked, kNoLimit);
+  if (page.next_after.empty()) {
     TopicsText text(*thread);
-    text.append(page->topics);
+    text.append(page.topics);
     text.end({});
     co_return json_response(text.take());
   }
-  co_await write_topics(connection, request, asked, *std::move(page));
+  co_await write_topics(connection, request, asked, std::move(page));
   co_return already_sent();
 }
 
-/// Those of one pattern, or all if it is empty. They are current: they may have been set through another node.
+/// Those of one pattern, or all if it is empty.
 Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string pattern) {
   const auto& thread = connection->thread_ptr();
-  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const Defaults& defaults = thread->senders().defaults;
   if (pattern.empty()) { co_return json_response(all_defaults_json(defaults, request->caller) + '\n'); }
@@ -352,7 +332,7 @@ Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest requ
 
 Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
   const auto& thread = connection->thread_ptr();
-  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
+  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto parsed = parse_topic_or_pattern(name);
   if (!parsed) { co_return to_response(parsed.error()); }
   const std::string& topic = *parsed;
@@ -360,12 +340,9 @@ Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request
     co_return to_response(decision.error());
   }
   if (topic.contains('*')) { co_return co_await defaults_route(connection, request, topic); }
-  auto found = co_await thread->gateway().call(&Node::topic, topic);
-  if (!found) {
-    const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
-    if (!passed) { co_return to_response(passed.error()); }
-    found = co_await thread->gateway().call(&Node::topic, topic);
-  }
+  const auto passed = co_await confirm_read(connection, request);
+  if (!passed) { co_return to_response(passed.error()); }
+  const auto found = co_await thread->gateway().call(&Node::topic, topic);
   if (!found) {
     co_return to_response(not_found("topic '" + topic + "' not found; create it with PUT /v1/topics/" + topic));
   }

@@ -26,7 +26,7 @@ struct UsageRequest {
 std::expected<UsageRequest, Failure> parse_usage(const Request& request, std::string_view name) {
   auto pattern = parse_topic_or_pattern(name);
   if (!pattern) { return std::unexpected(std::move(pattern.error())); }
-  const auto query = Query::parse(request.query, {"tenant", "from", "limit"});
+  const auto query = Query::parse(request.query, {"tenant", "from", "limit", "timeout"});
   if (!query) { return refuse(query.error()); }
   UsageRequest asked;
   asked.query.pattern = *std::move(pattern);
@@ -37,7 +37,7 @@ std::expected<UsageRequest, Failure> parse_usage(const Request& request, std::st
     asked.query.count_max = *count;
   }
   if (const auto tenant = query->get("tenant")) {
-    if (query->parameters().size() > 1) { return refuse("tenant cannot be combined with from or limit"); }
+    if (query->get("from") || query->get("limit")) { return refuse("tenant cannot be combined with from or limit"); }
     if (tenant->contains('/') || !check_topic(*tenant)) {
       return refuse("tenant must be one level of a topic's name, not " + values::quoted(*tenant));
     }
@@ -69,7 +69,7 @@ Answer usage_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto& thread = connection->thread_ptr();
   const auto asked = parse_usage(*request, name);
   if (!asked) { co_return to_response(asked.error()); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   auto page = co_await thread->gateway().call(&Node::usage, asked->query);
   const std::string& pattern = asked->query.pattern;

@@ -90,7 +90,7 @@ std::string transactions_json(const TransactionPage& page) {
 }
 
 std::expected<TransactionQuery, Failure> parse_transactions(const Request& request) {
-  const auto query = Query::parse(request.query, {"from", "limit"});
+  const auto query = Query::parse(request.query, {"from", "limit", "timeout"});
   if (!query) { return refuse(query.error()); }
   auto from = values::decode_base64(query->get("from").value_or(""));
   if (!from) { return refuse("from must be the 'next' of this route's last response"); }
@@ -157,7 +157,7 @@ Answer transactions_route(std::shared_ptr<Connection> connection, SharedRequest 
   const auto& thread = connection->thread_ptr();
   const auto query = parse_transactions(*request);
   if (!query) { co_return to_response(query.error()); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const TransactionPage page = co_await visible_transactions(thread, request->caller, *query);
   co_return json_response(transactions_json(page));
@@ -165,11 +165,11 @@ Answer transactions_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 Answer transaction_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"id"});
+  const auto query = Query::parse(request->query, {"id", "timeout"});
   if (!query) { co_return to_response(bad_request(query.error())); }
   const auto id = authorized_transactional_id(*request, *query);
   if (!id) { co_return to_response(id.error()); }
-  const auto passed = co_await confirm_read(thread, request, thread->limits().publish_timeout_ms);
+  const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const auto info = co_await thread->gateway().call(&Kafka::transaction, *id);
   if (!info) { co_return to_response(not_found("there is no transactional id '" + *id + "'")); }

@@ -143,8 +143,8 @@ asio::awaitable<void> WebSocket::refresh_status() {
 
 bool WebSocket::reading_pauses() const {
   // A client that is sent away and never stops asking would stay.
-  return stage_ != Stage::open || sign_in_.is_checked || is_parsing_ || refused_ || session_->is_saturated() ||
-         wire_->response_bytes() >= kAnswerBytesMax;
+  return stage_ != Stage::open || sign_in_.is_checked || is_parsing_ || deferred_ || refused_ ||
+         session_->is_saturated() || wire_->response_bytes() >= kAnswerBytesMax;
 }
 
 std::size_t WebSocket::message_bytes_max() {
@@ -187,7 +187,7 @@ void WebSocket::receive(WsMessage message) {
   } else {
     handle_stranger(message.payload, message.kind);
   }
-  if (!is_parsing_) { message_share_.release(); }
+  if (!is_parsing_ && !deferred_) { message_share_.release(); }
 }
 
 std::optional<std::string> WebSocket::decompress(const WsMessage& message) {

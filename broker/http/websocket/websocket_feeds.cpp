@@ -5,6 +5,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/http/websocket/websocket_session.hpp"
 #include "broker/http/websocket/ws_bin.hpp"
+#include "broker/service/session/barrier.hpp"
 #include "values/prefetch.hpp"
 
 namespace weir::broker::http {
@@ -48,7 +49,10 @@ void WebSocket::handle(WsSubscribe operation) {
   } else {
     if (cloud_) { operation.plan.data = DataForm::cloud_event; }
     auto feed = feeds_.add(operation.sid, operation.credit);
-    spawn(open_feed(std::move(feed), std::move(operation)));
+    const bool starts_now = std::holds_alternative<FromLatest>(operation.plan.from);
+    starting_count_ += starts_now ? 1 : 0;
+    spawn(starts_now ? open_latest_feed(std::move(feed), std::move(operation))
+                     : open_feed(std::move(feed), std::move(operation)));
   }
 }
 
@@ -65,10 +69,17 @@ void WebSocket::handle(const WsUnsubscribe& operation) {
   count_feeds(feeds_.open_count());
 }
 
+asio::awaitable<void> WebSocket::open_latest_feed(std::shared_ptr<Feed> feed, WsSubscribe operation) {
+  co_await open_feed(std::move(feed), std::move(operation));
+  if (--starting_count_ == 0) { handle_deferred(); }
+}
+
 asio::awaitable<void> WebSocket::open_feed(std::shared_ptr<Feed> feed, WsSubscribe operation) {
   const HasLeft has_left = [&feed] { return feed->is_removed(); };
   auto opened = co_await HttpSubscription::open(session_, std::move(operation.plan), has_left);
   if (feed->is_removed()) { co_return; }
+  // The feed stays, so that goaway names it.
+  if (!opened && asks_for_goaway(opened.error())) { co_return send_away(); }
   // The token may have changed meanwhile.
   const Decision allowed = opened ? authorize(visitor().caller(), (*opened)->delivery().plan()) : Decision{};
   if (!opened || !allowed) {

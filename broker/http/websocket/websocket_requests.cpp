@@ -13,19 +13,39 @@
 
 namespace weir::broker::http {
 
+namespace {
+
+bool stores_events(const WsOperation& operation) {
+  return std::holds_alternative<WsPublish>(operation) || std::holds_alternative<WsBatch>(operation);
+}
+
+}  // namespace
+
 void WebSocket::handle_message(std::string_view message, FrameKind kind) {
-  if (kind == FrameKind::binary && negotiated_.subprotocol == Subprotocol::bin) {
+  if (kind == FrameKind::text && !cloud_ && message.size() < kLongTextBytes) {
+    WsOperation operation = parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage);
+    if (starting_count_ == 0 || !stores_events(operation)) { return perform(std::move(operation)); }
+  }
+  if (starting_count_ > 0) {
+    deferred_ = std::make_unique<DeferredMessage>(std::string(message), kind);
+  } else if (kind == FrameKind::binary && negotiated_.subprotocol == Subprotocol::bin) {
     handle_binary(raft::Bytes::copy_of(message));
   } else if (kind == FrameKind::binary) {
     close(CloseCode::unknown_data, "binary messages need the subprotocol weir.bin.v1");
   } else if (cloud_) {
     perform(cloud_->parse(message, thread_->limits()));
-  } else if (message.size() < kLongTextBytes) {
-    perform(parse_operation(message, thread_->limits(), wall_clock_ms(), node_.lineage));
   } else {
     is_parsing_ = true;
     spawn(handle_later(std::string(message)));
   }
+}
+
+void WebSocket::handle_deferred() {
+  const auto message = std::move(deferred_);
+  if (!message) { return; }
+  // A client that is sent away repeats elsewhere what has had no response.
+  if (stage_ == Stage::open) { receive(WsMessage{.kind = message->kind, .payload = message->payload}); }
+  may_read_.notify();
 }
 
 asio::awaitable<void> WebSocket::handle_later(std::string text) {

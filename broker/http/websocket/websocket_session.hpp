@@ -49,6 +49,12 @@ struct SignIn {
   std::unique_ptr<WsOperation> then = nullptr;  ///< what the URL asks for
 };
 
+/// A write that follows a subscription from `latest` waits until that has its start, which must not lie behind it.
+struct DeferredMessage {
+  std::string payload;
+  FrameKind kind = FrameKind::text;
+};
+
 class WebSocket final : public Client, private FeedTransport, public std::enable_shared_from_this<WebSocket> {
  public:
   /// Takes over the connection's stream, its unread input and its session.
@@ -114,6 +120,8 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
 
   // --- requests (websocket_requests.cpp)
   void handle_message(std::string_view message, FrameKind kind);
+  /// Call when no subscription from `latest` is opening any more.
+  void handle_deferred();
   /// For a message that is long.
   asio::awaitable<void> handle_later(std::string text);
   void handle_binary(raft::Bytes message);
@@ -169,6 +177,7 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   void handle(const WsCredit& operation);
   void handle(const WsUnsubscribe& operation);
   asio::awaitable<void> open_feed(std::shared_ptr<Feed> feed, WsSubscribe operation);
+  asio::awaitable<void> open_latest_feed(std::shared_ptr<Feed> feed, WsSubscribe operation);
   /// Ends the subscriptions whose topics the caller may not read.
   void check_feeds();
   /// Call when feeds were opened or removed.
@@ -202,8 +211,10 @@ class WebSocket final : public Client, private FeedTransport, public std::enable
   SignIn sign_in_;
   NodeFacts node_;
   Feeds feeds_;
-  std::size_t counted_feeds_ = 0;  ///< in the metrics
-  Clock::time_point renewed_at_;   ///< Feeds::renew_cursors
+  std::size_t counted_feeds_ = 0;              ///< in the metrics
+  Clock::time_point renewed_at_;               ///< Feeds::renew_cursors
+  std::size_t starting_count_ = 0;             ///< feeds from `latest` that are not open yet
+  std::unique_ptr<DeferredMessage> deferred_;  ///< reading pauses while there is one
   WsClaims claims_;
   std::shared_ptr<WsHolds> holds_;  ///< null until the client asks for one
   Stage stage_ = Stage::open;

@@ -127,6 +127,11 @@ std::expected<void, values::InputError> take_choices(WsSubscribe& subscribe, con
   if (!data) { return std::unexpected(data.error()); }
   if (*data && **data != "base64") { return std::unexpected("'data' can only be base64"); }
   if (*data) { plan.data = DataForm::base64; }
+  const auto consistency_text = text_of(frame, "consistency");
+  if (!consistency_text) { return std::unexpected(consistency_text.error()); }
+  const auto consistency = parse_consistency(consistency_text->value_or("linear"));
+  if (!consistency) { return std::unexpected(consistency.error().detail); }
+  plan.consistency = *consistency;
   const std::string_view removals = frame.raw("removals").value_or("false");
   if (json_kind(removals) != JsonKind::boolean) { return std::unexpected("'removals' must be true or false"); }
   if (removals == "true") { plan.removals = Removals::followed; }
@@ -145,7 +150,8 @@ std::expected<void, values::InputError> take_choices(WsSubscribe& subscribe, con
 WsOperation parse_subscribe(const Frame& frame, const HttpLimits& limits, std::uint64_t now_ms) {
   if (!frame.sid) { return frame.refuse(bad_request("sub needs a 'sid' of your choice: a whole number")); }
   auto known = only_members(
-      frame, " op sid rid topic partition from until key key_base64 header source data credit limit removals ");
+      frame,
+      " op sid rid topic partition from until key key_base64 header source data credit limit removals consistency ");
   if (!known) { return frame.refuse(bad_request(std::move(known.error()))); }
   const auto topics = texts_of(frame, "topic");
   if (!topics || topics->empty()) { return frame.refuse(bad_request(topics ? "'topic' is missing" : topics.error())); }

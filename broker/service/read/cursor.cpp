@@ -110,4 +110,11 @@ FromCursor from_cursor(const Cursor& cursor) {
           .told = cursor.context.told.number};
 }
 
+Cursor cursor_of(const FromCursor& from) {
+  const RetractionMark told{.number = from.told, .at = from.position};
+  return {.epoch = from.epoch,
+          .position = from.position,
+          .context = {.baseline = from.baseline, .known_losses = from.known_losses, .told = told}};
+}
+
 }  // namespace weir::broker

@@ -42,6 +42,7 @@ void append_cursor(std::string& out, std::string_view epoch, Position position, 
 [[nodiscard]] std::optional<Cursor> parse_cursor(std::string_view text);
 /// The start of a read that continues at this cursor.
 [[nodiscard]] FromCursor from_cursor(const Cursor& cursor);
+[[nodiscard]] Cursor cursor_of(const FromCursor& from);
 
 /// True for text that has the form of an epoch.
 [[nodiscard]] bool is_epoch(std::string_view text);

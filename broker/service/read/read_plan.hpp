@@ -22,8 +22,9 @@ namespace weir::broker {
 /// A pull returns one page of existing events. A long poll waits for the first event. A stream continues with new
 /// events. A replay returns all events that exist when it is requested, however many.
 enum class Mode : std::uint8_t { pull = 1, long_poll = 2, stream = 3, replay = 4 };
-/// `stale`: what this node has, without any barrier. A protocol that asks for it marks its response.
-enum class Consistency : std::uint8_t { committed = 1, linear = 2, stale = 3 };
+/// `linear` includes every write that was acknowledged before the read began. `stale` is what this node has, without
+/// any barrier.
+enum class Consistency : std::uint8_t { linear = 1, stale = 2 };
 /// What a page of a topic that does not exist is.
 enum class Missing : std::uint8_t { error = 1, empty = 2 };
 
@@ -68,8 +69,8 @@ struct ReadScope {
 struct ReadPlan : ReadScope {
   From from;
   std::optional<Position> min_position;
-  std::uint32_t timeout_ms = 0;  ///< for linear reads
-  Consistency consistency = Consistency::committed;
+  std::uint32_t timeout_ms = 0;  ///< for the barrier
+  Consistency consistency = Consistency::linear;
 };
 
 /// Tells whether the client has left. Only a long search for the start of a read calls it. It may be empty.

@@ -23,24 +23,19 @@ namespace {
 /// many reads suffice.
 constexpr std::size_t kUnwatchedSearchReadsMax = 256;
 
-/// Waits until this node has applied what the consistency and min_position require. A stream says by itself when
-/// it is stale.
-asio::awaitable<std::expected<void, Failure>> meet_consistency(std::shared_ptr<NetThread> thread, ReadPlan plan) {
-  if (plan.consistency == Consistency::linear) {
-    auto passed = co_await pass_barrier(thread, plan.timeout_ms);
-    if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  } else if (plan.consistency == Consistency::committed && plan.mode != Mode::stream) {
-    auto current = co_await require_current(thread, plan.timeout_ms);
-    if (!current) { co_return std::unexpected(std::move(current.error())); }
-  }
-  if (!plan.min_position) { co_return std::expected<void, Failure>{}; }
-  const std::uint32_t patience = std::max<std::uint32_t>(plan.wait_ms, 1);
-  const bool applied = co_await thread->gateway().call(&Node::wait_applied, *plan.min_position, patience);
-  if (!applied) {
-    co_return std::unexpected(behind("position " + std::to_string(plan.min_position->value) +
-                                     " is not applied on this node yet; wait=2s waits for it"));
-  }
-  co_return std::expected<void, Failure>{};
+/// What a read waits for before it looks at this node's state.
+asio::awaitable<Decision> await_consistency(const std::shared_ptr<NetThread>& thread, const ReadPlan& plan) {
+  if (plan.consistency == Consistency::stale) { return await_first_catch_up(thread, plan.timeout_ms); }
+  return plan.mode == Mode::stream ? pass_stream_barrier(thread, plan.timeout_ms)
+                                   : pass_read_barrier(thread, plan.timeout_ms);
+}
+
+asio::awaitable<Decision> await_position(std::shared_ptr<NetThread> thread, Position position, std::uint32_t wait_ms) {
+  const bool applied =
+      co_await thread->gateway().call(&Node::wait_applied, position, std::max<std::uint32_t>(wait_ms, 1));
+  if (applied) { co_return Decision{}; }
+  co_return std::unexpected(
+      behind("position " + std::to_string(position.value) + " is not applied on this node yet; wait=2s waits for it"));
 }
 
 /// Checks the cursors of `plan`, and makes the one to start from a cursor of the present epoch.
@@ -117,22 +112,15 @@ asio::awaitable<std::expected<ReadStart, StartError>> look_up_start(std::shared_
   co_return start;
 }
 
-/// A node that is ahead may have issued the cursor or the offset, or created the topic. So this node applies everything
-/// committed before it rejects any of them.
+/// After a barrier, this node knows every cursor and offset that was issued. Without one, it cannot reject them.
 asio::awaitable<std::expected<ReadStart, Failure>> find_start(std::shared_ptr<NetThread> thread, ReadPlan plan,
                                                               std::string epoch) {
   auto start = co_await look_up_start(thread, plan);
-  const bool is_in_doubt = is_beyond(start, plan) || counts_from_beyond(start, plan) || is_missing(start, plan) ||
-                           is_time_in_offsets(start, plan) || is_past_end(start, plan);
   if (plan.consistency == Consistency::stale) {
-    if (is_beyond(start, plan)) {
-      co_return std::unexpected(behind("this node is stale, and has not reached the cursor; ask another node"));
+    if (is_beyond(start, plan) || counts_from_beyond(start, plan)) {
+      co_return std::unexpected(behind("this node has not reached the cursor; retry, or ask another node"));
     }
     if (start) { start->may_be_stale_offset = false; }
-  } else if (is_in_doubt) {
-    auto passed = co_await pass_barrier(thread, plan.timeout_ms);
-    if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-    start = co_await thread->gateway().call(&Node::start_read, *plan.selector, plan.from);
   }
   if (is_beyond(start, plan)) {
     co_return std::unexpected(epoch_changed("this log has never reached the cursor's position", epoch));
@@ -181,13 +169,8 @@ asio::awaitable<std::expected<ReadStart, Failure>> finish_search(std::shared_ptr
   co_return start;
 }
 
-/// A linear read, so that a node that lags behind does not return events that the group has finished.
 asio::awaitable<std::expected<FromCursor, Failure>> find_group(std::shared_ptr<NetThread> thread, std::string name,
-                                                               ReadPlan plan, std::string epoch) {
-  if (plan.consistency != Consistency::stale) {
-    auto passed = co_await pass_barrier(thread, plan.timeout_ms);
-    if (!passed) { co_return std::unexpected(std::move(passed.error())); }
-  }
+                                                               std::string epoch) {
   const auto group = co_await thread->gateway().call(&ConsumerGroups::group, name, GroupDetail::settings);
   if (!group) { co_return std::unexpected(no_group(name)); }
   co_return FromCursor{.epoch = epoch, .position = group->committed, .known_losses = group->known_losses};
@@ -220,22 +203,19 @@ std::expected<std::unique_ptr<PoolShare>, Failure> reserve_memory(ClientSession&
 asio::awaitable<std::expected<OpenedRead, Failure>> place_read(std::shared_ptr<ClientSession> session, ReadPlan plan,
                                                                HasLeft has_left) {
   const std::shared_ptr<NetThread>& thread = session->thread();
-  auto met = co_await meet_consistency(thread, plan);
+  Decision met = co_await await_consistency(thread, plan);
+  if (met && plan.min_position) { met = co_await await_position(thread, *plan.min_position, plan.wait_ms); }
   if (!met) { co_return std::unexpected(std::move(met.error())); }
+  // What was applied meanwhile may have had the first token, or the end of this one.
+  if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
   const auto status = co_await thread->status();
   if (status->epoch.empty()) { co_return std::unexpected(not_running()); }
-  if (!status->caught_up) {
-    auto caught_up = co_await await_first_catch_up(thread, plan.timeout_ms);
-    if (!caught_up) { co_return std::unexpected(std::move(caught_up.error())); }
-    // The rest of the log may have had the first token, or the end of this one.
-    if (!session->visitor().is_admitted()) { co_return std::unexpected(session->visitor().refusal()); }
-  }
   if (status->bucket.is_configured) { thread->turns()->expect_slow_reads(); }
   if (auto adopted = adopt_cursors(plan, lineage_of(*status)); !adopted) {
     co_return std::unexpected(std::move(adopted.error()));
   }
   if (const auto* group = std::get_if<FromGroup>(&plan.from)) {
-    auto cursor = co_await find_group(thread, group->name, plan, status->epoch);
+    auto cursor = co_await find_group(thread, group->name, status->epoch);
     if (!cursor) { co_return std::unexpected(std::move(cursor.error())); }
     plan.from = *std::move(cursor);
   }

@@ -1,5 +1,4 @@
-// What a read waits for. This node applies everything committed before its first read after a start, and before it
-// reports that something does not exist. Before any read, it applies what it has acknowledged.
+// What a read waits for (docs/design/reading.md#current-reads).
 #pragma once
 
 #include <boost/asio/awaitable.hpp>
@@ -22,9 +21,17 @@ namespace weir::broker {
 [[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> await_first_catch_up(
     std::shared_ptr<NetThread> thread, std::uint32_t timeout_ms);
 
-/// Waits until this node has applied the writes that it has acknowledged. Fails as `behind` after `timeout_ms`, or
-/// soon if the node is stale. Runs on the net thread.
-[[nodiscard]] boost::asio::awaitable<std::expected<void, Failure>> require_current(std::shared_ptr<NetThread> thread,
-                                                                                   std::uint32_t timeout_ms);
+/// pass_barrier() for a client's read. If this node is stale, it fails without waiting for `timeout_ms`.
+[[nodiscard]] boost::asio::awaitable<Decision> pass_read_barrier(std::shared_ptr<NetThread> thread,
+                                                                 std::uint32_t timeout_ms);
+
+/// The same for a stream. It always waits, as its client will reconnect without a pause.
+[[nodiscard]] boost::asio::awaitable<Decision> pass_stream_barrier(std::shared_ptr<NetThread> thread,
+                                                                   std::uint32_t timeout_ms);
+
+/// Whether a stream that has failed to open gets `goaway`: its node has started, and has not passed the barrier.
+[[nodiscard]] inline bool asks_for_goaway(const Failure& failure) {
+  return failure.reason == values::Reason::stale_member;
+}
 
 }  // namespace weir::broker

@@ -14,9 +14,9 @@ from cluster import Cluster, binary, spawn, wait_until
 from manual import blocks
 
 TOPIC = "orders/new"
-OF_THE_REPLICA = [f"events/{TOPIC}?", f"events/{TOPIC}?order=desc&", f"keys/{TOPIC}?", "topics?", f"topics/{TOPIC}?"]
-LINEARIZABLE = [f"ids/{TOPIC}?id=a&", "groups?", "groups/g?", "defaults?", f"delayed/{TOPIC}?", "tokens?", "backup?"]
-LINEARIZABLE += ["revocations?", "transactions?", f"events/{TOPIC}?from=group:g&", "topics?prefix=none&"]
+READS = [f"events/{TOPIC}?", f"events/{TOPIC}?order=desc&", f"events/{TOPIC}?from=group:g&", f"keys/{TOPIC}?"]
+READS += ["topics?", f"topics/{TOPIC}?", "topics?prefix=none&", "defaults?", f"usage/{TOPIC}?", f"delayed/{TOPIC}?"]
+READS += [f"ids/{TOPIC}?id=a&", "groups?", "groups/g?", "tokens?", "revocations?", "transactions?", "backup?"]
 
 
 class CurrentReads(unittest.TestCase):
@@ -49,10 +49,10 @@ class CurrentReads(unittest.TestCase):
                 broker.kill()
             self.check_refused(long_poll.result())
             wait_until(lambda: last.status()["leader"] is None, 30, "it knows no leader")
-            for path in OF_THE_REPLICA:
-                self.check_refused(client.get(f"/v1/{path}"))
+            for path in READS:  # without a wait, or the client would give up
+                self.check_refused(client.get(f"/v1/{path}timeout=60s"))
             self.assertEqual(client.request("HEAD", f"/v1/events/{TOPIC}").status, 503)
-            for path in OF_THE_REPLICA + LINEARIZABLE:
+            for path in READS:
                 response = client.get(f"/v1/{path}consistency=stale")
                 self.assertEqual((response.status, response.headers.get("weir-stale")), (200, "true"), path)
             for path in ("events/none?", "topics/none?", f"keys/{TOPIC}?key=none&", f"ids/{TOPIC}?id=none&"):
@@ -60,7 +60,7 @@ class CurrentReads(unittest.TestCase):
                 self.assertEqual((response.status, response.headers.get("weir-stale")), (404, "true"), path)
             page = client.get(f"/v1/events/{TOPIC}?consistency=stale", headers={"Accept": "application/json"}).json()
             self.assertEqual(([event["data"] for event in page["events"]], page["stale"]), (["kept"], True))
-            with Stream(last.http_port, f"/v1/events/{TOPIC}?from=earliest&follow=1") as stream:
+            with Stream(last.http_port, f"/v1/events/{TOPIC}?from=earliest&follow=1&consistency=stale") as stream:
                 self.assertEqual(stream.next_event()["data"], "kept")
             self.follow_the_guide(cluster, last)
 

@@ -101,6 +101,16 @@ class Limping(unittest.TestCase):
             self.assertGreater(set(broker.data.glob("*/segment-*.mdb")), files, "the log has rolled")
             self.assertNotIn("the disk hangs", broker.log_text())
 
+    def test_a_lone_node_serves_reads_while_its_disk_hangs(self):
+        with Cluster(1, start=False) as cluster:
+            broker = cluster["n1"]
+            machine = SlowMachine(broker)
+            store(broker.start(), "kept")
+            machine.delay_fsyncs(3600)
+            self.assertIn(broker.client.publish("t", "x", "stuck", timeout="1s").status, (503, 504))
+            wait_until(lambda: broker.status()["leader"] is None, 30, "it stops leading", 0.05)
+            self.assertEqual([event["id"] for event in broker.client.events("t")], ["kept"])
+
     def test_a_snapshot_crosses_a_thin_link_once_and_shows_its_progress(self):
         with LimpingCluster(*FORGETFUL) as cluster:
             away = leave_behind(cluster)

@@ -72,7 +72,8 @@ class Starting(unittest.TestCase):
         self.assertEqual([event["data"] for event in node.client.events("s/a")], ["saved", "later"])
         self.assertTrue(kafka_responds(kafka_port))
         leader.kill()
-        self.assertEqual(len(node.client.events("s/a")), 2, "once it has caught up, it needs no leader")
+        stale = node.client.events("s/a", consistency="stale")
+        self.assertEqual(len(stale), 2, "once it has caught up, a stale read needs no leader")
 
     def test_the_first_response_of_a_single_node_has_all_events(self):
         entries, each = 200, 100

@@ -44,9 +44,9 @@ class Connections(unittest.TestCase):
         socket = self.socket("n2", token)
         for rid in range(5):
             socket.send_json({"op": "pub", "rid": rid, "topic": "rows/a", "data": "x" * 1000})
-            cursor = socket.next_op("ack")["cursor"]
+            socket.next_op("ack")
         # `behind` counts what n2 has applied, and a follower acknowledges before that.
-        applied = self.cluster["n2"].client.get("/v1/events/rows/a", headers={"Weir-Min-Cursor": cursor})
+        applied = self.cluster["n2"].client.get("/v1/events/rows/a")
         self.assertEqual(applied.status, 200, applied)
         socket.send_json({"op": "sub", "sid": 1, "topic": "rows/a", "from": "earliest", "credit": 2})
         socket.events(2)

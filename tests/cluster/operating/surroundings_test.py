@@ -212,7 +212,7 @@ class Offsets(unittest.TestCase):
             lost = leader.client.publish(TOPIC, "lost", "lost", timeout="500ms")
             self.assertIn(lost.status, (503, 504), repr(lost))
             self.assertNotIn("offset", lost.json())
-            self.assertEqual([event["id"] for event in leader.client.events(TOPIC)], ["seen"])
+            self.assertEqual([event["id"] for event in leader.client.events(TOPIC, consistency="stale")], ["seen"])
             leader.kill()
             for broker in others:
                 broker.start()

@@ -62,6 +62,26 @@ TEST_F(Barriers, Fault016AQuestionFromBeforeABarrierDoesNotConfirmIt) {
   EXPECT_THAT(answers, ElementsAre(true, true));
 }
 
+TEST_F(Barriers, ThatArriveDuringAQuestionAreHeldUntilItsAnswerOrForAMillisecond) {
+  add();
+  EXPECT_EQ(barriers.hold_us(0), 0U);
+  const auto first = barriers.ask(0);
+  EXPECT_EQ(barriers.hold_us(100), 0U) << "nothing waits to be asked";
+  add();
+  EXPECT_EQ(barriers.hold_us(100), 900U);
+  EXPECT_EQ(barriers.hold_us(1'000), 0U);
+  ASSERT_TRUE(barriers.ask(1'000));
+  add();
+  barriers.confirmed(*first, raft::Index{1});
+  EXPECT_EQ(barriers.hold_us(1'100), 900U) << "the second question is in flight";
+  barriers.ask_anew();
+  EXPECT_EQ(barriers.hold_us(1'100), 0U);
+  const auto third = barriers.ask(1'100);
+  add();
+  barriers.confirmed(*third, raft::Index{1});
+  EXPECT_EQ(barriers.hold_us(1'200), 0U);
+}
+
 TEST_F(Barriers, AreAskedAgainAndTakeTheLateAnswerToAnEarlierQuestion) {
   add();
   const auto first = barriers.ask(0);

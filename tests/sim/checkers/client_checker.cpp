@@ -9,6 +9,10 @@
 namespace weir::sim {
 namespace {
 
+constexpr std::uint32_t kReadTimeoutMs = 1'000;
+/// Each read sends heartbeats. After every write, they would hide the loss of other messages.
+constexpr std::size_t kWritesPerReadBack = 8;
+
 [[nodiscard]] bool has_unset_clock(const World& world) {
   return std::ranges::any_of(world.nodes, [](const auto& node) { return node->clock().wall_ms() == 0; });
 }
@@ -52,18 +56,18 @@ void ClientChecker::linear_read(SimNode& node, std::uint64_t committed_before) {
   }
 }
 
-void ClientChecker::read_back(SimNode& node, const wire::Published& published) {
-  Position last;
-  for (const wire::EventResult& result : published.results) { last = std::max(last, result.position); }
-  const auto read = [this, &node, last](broker::Currency currency) {
-    if (currency != broker::Currency::current) { return; }
-    if (const Position shown = node.node().state().last_position(); shown < last) {
-      verdict_.fail("read your writes: " + node.name() + " shows position " + std::to_string(shown.value) +
-                    ", and has acknowledged " + std::to_string(last.value));
-    }
-  };
-  const broker::Currency currency = node.node().currency();
-  currency == broker::Currency::behind ? node.node().await_current(1'000, read) : read(currency);
+void ClientChecker::read_at(SimNode& node) {
+  if (!node.running()) { return; }
+  node.later(0, [this, &node] {
+    node.node().barrier(kReadTimeoutMs, [this, &node, committed_before = model_.events().size()](bool confirmed) {
+      if (confirmed) { linear_read(node, committed_before); }
+    });
+  });
+}
+
+void ClientChecker::read_back() {
+  if (++acknowledged_count_ % kWritesPerReadBack != 0) { return; }
+  read_at(*world_.nodes[(acknowledged_count_ / kWritesPerReadBack) % world_.nodes.size()]);
 }
 
 void ClientChecker::after() {

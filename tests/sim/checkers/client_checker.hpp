@@ -35,8 +35,10 @@ class ClientChecker {
   void looked_up(const Question& question, const std::optional<wire::Claimed>& found);
   /// Called when a node has confirmed a linear barrier. `committed_before`: events in the model at its request.
   void linear_read(SimNode& node, std::uint64_t committed_before);
-  /// Reads at the node that has just acknowledged these events, as the service does: it has them, or refuses the read.
-  void read_back(SimNode& node, const wire::Published& published);
+  /// Begins a default read, as the service does. At a paused node, it begins when the pause ends.
+  void read_at(SimNode& node);
+  /// Call when a write is acknowledged. Some are read back at once, at each node in turn.
+  void read_back();
 
   /// Checks the answers given in this event. What it committed is in the model by now.
   void after();
@@ -79,6 +81,7 @@ class ClientChecker {
   std::set<std::uint64_t> told_stored_;  ///< positions acknowledged to a client as newly stored
   std::set<std::tuple<std::string, std::string, std::string>> known_ids_;
   std::uint64_t acked_position_ = 0;
+  std::size_t acknowledged_count_ = 0;
   ArrivalOrder order_;
 };
 

@@ -97,9 +97,7 @@ void Publisher::answered(SimNode& node, std::uint64_t number, const Attempt& att
   });
   if (std::holds_alternative<wire::Refused>(outcome) && !is_unknown(outcome)) { ++attempt.request->refused; }
   world_.checkers->clients.answered(attempt, outcome);
-  if (const auto* published = std::get_if<wire::Published>(&outcome); published != nullptr && node.running()) {
-    world_.checkers->clients.read_back(node, *published);
-  }
+  if (std::holds_alternative<wire::Published>(outcome)) { world_.checkers->clients.read_back(); }
   call_.end();
   decide(outcome);
   // A client may send its next request from inside the callback.
