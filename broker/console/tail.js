@@ -280,13 +280,18 @@ export class Tail {
     // The last line that says where to resume.
     let last = "";
     const place = () => (last === "" ? from : "after:" + (JSON.parse(last).resume ?? JSON.parse(last).cursor));
+    // The console cannot follow a goaway to another node, so it falls back to the data of this one.
+    let wasSentAway = false;
+    const consistency = () => (wasSentAway || this.#weir.lacksLeader ? "stale" : "linear");
     this.#stream = new Stream({
-      path: () => search.path({follow: "1", from: place(), until, removals: "1", consistency: "stale"}),
+      path: () =>
+        search.path({follow: "1", from: place(), until, removals: "1", consistency: consistency(), timeout: "1s"}),
       headers: {...this.#weir.credentials, Prefer: "full-cursors, finished"},
       take: (line) => {
         if (line.includes('"cursor":"') || line.includes('"resume":"')) last = line;
         take(line);
         const message = line.startsWith('{"control":') ? JSON.parse(line) : {};
+        wasSentAway = message.control === "goaway";
         if (message.control === "retracted") this.#retract(message.positions);
         if (message.control === "removed") this.#retractTopic(message.topic);
         if (message.cause === "removals") say(this.#removal, "Some of these may have been removed. Go reads again.");

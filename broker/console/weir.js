@@ -18,8 +18,10 @@ const kClusterMsMax = 5000;
 /** A reconnect asks for a little more than it missed: what comes twice is known by its number. */
 const kOverlapMs = 1000;
 const kHistoryMsMax = 5000;
-/** The routes that read replicated state. A stale node serves them only to those who accept that. */
-const kReadsState = /^\/v1\/(events|ids|topics|groups|transactions|tokens|revocations)\b/;
+/** The routes that read replicated state. Without a majority, a node serves them only with `consistency=stale`. */
+const kReadsState = /^\/v1\/(events|keys|ids|topics|defaults|usage|delayed|groups|transactions?|tokens|revocations)\b/;
+/** How long a read waits for a majority before it falls back. An election is shorter. */
+const kReadTimeout = "1s";
 
 /** An answer other than the wished one. */
 export class Refusal extends Error {
@@ -70,7 +72,7 @@ export class Weir {
   why = "";
   /** Why the consensus cannot be watched. */
   unwatched = "";
-  /** Whether the latest read of replicated state was marked as stale. */
+  /** Whether the latest read of replicated state had to fall back to this node's own data. */
   isStale = false;
   raft = new Raft();
   /** Events a second, over the last seconds. */
@@ -110,29 +112,53 @@ export class Weir {
     return bearer(this.#store.token);
   }
 
+  /** The node knows of no leader, so a default read would only wait. */
+  get lacksLeader() {
+    return this.cluster?.leader === null;
+  }
+
   /**
+   * A read that names no consistency falls back to `stale` if the node cannot confirm it.
    * @param {string} method
    * @param {string} path
    * @param {{body?: string, headers?: {[name: string]: string}}} what
    */
-  async request(method, path, {body, headers = {}} = {}) {
+  async request(method, path, what = {}) {
+    const mayFallBack = method === "GET" && kReadsState.test(path) && !path.includes("consistency=");
+    if (!mayFallBack) return this.#exchange(method, path, what);
+    const prefix = path + (path.includes("?") ? "&" : "?");
+    if (!this.lacksLeader) {
+      try {
+        return await this.#exchange(method, `${prefix}timeout=${kReadTimeout}`, what, false);
+      } catch (error) {
+        if (/** @type {Refusal} */ (error).status !== 503) throw error;
+      }
+    }
+    return this.#exchange(method, `${prefix}consistency=stale`, what, true);
+  }
+
+  /**
+   * @param {string} method
+   * @param {string} path
+   * @param {{body?: string, headers?: {[name: string]: string}}} what
+   * @param {boolean} [isStale]  what a response to this request makes of `this.isStale`
+   */
+  async #exchange(method, path, {body, headers = {}}, isStale) {
     const {token} = this.#store;
     const control = new AbortController();
     const isLook = path.split("?")[0] === "/v1/cluster";
     const tooLate = setTimeout(() => control.abort(), isLook ? kClusterMsMax : kAnswerMsMax);
-    const acceptsStale = method === "GET" && kReadsState.test(path) && !path.includes("consistency=");
-    const stale = acceptsStale ? (path.includes("?") ? "&" : "?") + "consistency=stale" : "";
     // A browser may resend a DELETE by itself.
     if (method === "DELETE") headers = {...headers, "Weir-Call-Id": crypto.getRandomValues(new Uint32Array(4)).join()};
     try {
-      const response = await fetch(kBroker + path + stale, {
+      const response = await fetch(kBroker + path, {
         method,
         body,
         headers: {...bearer(token), ...kAgentHeader, ...headers},
         signal: control.signal,
       });
-      if (acceptsStale && response.status < 500 && this.isStale !== response.headers.has("Weir-Stale")) {
-        this.isStale = !this.isStale;
+      if (isStale !== undefined && response.status < 500 && this.isStale !== isStale) {
+        this.isStale = isStale;
         this.#changed();
       }
       if (response.ok) return {status: response.status, headers: response.headers, text: await response.text()};
