@@ -119,8 +119,11 @@ class Figures(unittest.TestCase):
         self.assertEqual(list(tables["filter"]), ["a read", "a removal"])
 
     def test_reads(self):
-        (one,) = self.take("reads", "--only", "the follower")[1]["reads"]["a flood through the follower"]
-        self.assertGreater(one["p50 ms"], 0)
+        row = "default, at the follower"
+        tables = self.take("reads", "--only", row, "--streams", "20", "--seconds", str(TIME_FACTOR))[1]
+        self.assertEqual(list(tables), ["idle", "flood", "distant", "storm"])
+        self.assertGreater(tables["distant"][row][0]["p50 ms"], 40, "two round trips")
+        self.assertGreater(tables["flood"][row][0]["reads/s, 64 readers"], 0)
 
     def test_a_rare_topic_fetches_only_its_own_blocks_from_the_bucket(self):
         ((one,),) = self.take("bucket", "--only", "rare", "--read-mib", "16", "--latency", "0")[1]["rare"].values()
