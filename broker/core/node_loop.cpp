@@ -188,7 +188,7 @@ void Node::applied(const DecodedEntry& entry, Applied& applied) {
   }
   parts_->chores.retention.applied(entry, applied);
   parts_->fetching.keys.applied(entry);
-  parts_->writes.quotas().applied(applied);
+  parts_->writes.quotas().applied(entry, applied);
   if (entry.token() != nullptr && std::ranges::any_of(applied.outcomes, changes_tokens)) {
     parts_->life.tokens_are(parts_->state.tokens());
   }

@@ -83,6 +83,7 @@ void Node::Parts::list_storage_tasks(TaskList::Rows rows, Node& node) {
 
 void Node::Parts::list_expiry_tasks(TaskList::Rows rows, const Clock& clock) {
   rows.add(std::make_unique<TimeProposals>(state, replica, log_time, clock), kEvery200Ms, DependsOn::role);
+  rows.add([this] { chores.retention.trim(writes.quotas().take_oversized()); }, kEvery200Ms, DependsOn::role);
   rows.add(chores.retention, kEverySecond, DependsOn::role);
   rows.add(std::make_unique<ExpiryProposals>(chores.settings, state, replica, log_time, clock), kEvery200Ms,
            DependsOn::role);

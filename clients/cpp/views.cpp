@@ -103,10 +103,18 @@ TopicView topic_from(const object& in) {
                    .delayed = json_u64(in, "delayed").value_or(0)};
 }
 
+Quota quota_from(const object& in) {
+  const object quota = object_from(in, "quota");
+  return {.bytes = json_u64(quota, "bytes").value_or(0),
+          .topics = json_u64(quota, "topics").value_or(0),
+          .tenant = json_u64(quota, "tenant").value_or(0)};
+}
+
 TenantUsage tenant_usage_from(const object& in) {
   return TenantUsage{.tenant = text_or(in, "tenant"),
                      .bytes = json_u64(in, "bytes").value_or(0),
-                     .topics = json_u64(in, "topics").value_or(0)};
+                     .topics = json_u64(in, "topics").value_or(0),
+                     .quota = quota_from(in)};
 }
 
 RaftEventView raft_event_from(const object& in) {
@@ -185,12 +193,13 @@ Result<std::vector<DefaultsView>> decode_defaults_list(std::string_view body) {
 Result<UsageView> decode_usage(std::string_view body) {
   const auto object = json_object(body);
   if (!object || json_at(*object, "usage") == nullptr) { return not_a("the usage of a quota", body); }
-  const auto quota = object_from(*object, "quota");
-  return UsageView{.quota = {.bytes = json_u64(quota, "bytes").value_or(0),
-                             .topics = json_u64(quota, "topics").value_or(0),
-                             .tenant = json_u64(quota, "tenant").value_or(0)},
-                   .usage = list_from(*object, "usage", tenant_usage_from),
-                   .next = text_or(*object, "next")};
+  UsageView view{.quota = quota_from(*object),
+                 .usage = list_from(*object, "usage", tenant_usage_from),
+                 .next = text_or(*object, "next")};
+  for (TenantUsage& used : view.usage) {
+    if (used.quota == Quota{}) { used.quota = view.quota; }
+  }
+  return view;
 }
 
 Result<std::vector<RaftEntryView>> decode_raft_log(std::string_view body) {

@@ -139,6 +139,7 @@ struct TenantUsage {
   std::string tenant;  ///< empty if the quota has no tenants
   std::uint64_t bytes = 0;
   std::uint64_t topics = 0;
+  Quota quota = {};  ///< in force for this tenant: its own, or else UsageView::quota
 };
 
 /// GET /v1/usage/{pattern}.

@@ -166,7 +166,7 @@ TEST_F(AtALimit, AWebSocketThatIsDroppedIsCounted) {
 TEST_F(AtALimit, AFullTableIsCounted) {
   start();
   TestClient client(broker->port());
-  for (std::size_t i = 0; i < kDefaultsMax; ++i) {
+  for (std::size_t i = 0; i < wire::kDefaultsMax; ++i) {
     const Reply reply = client.request("PUT /v1/topics/t" + std::to_string(i) + "/**", kJson, R"({"compact":true})");
     ASSERT_LT(reply.status, 300U) << reply.body;
   }

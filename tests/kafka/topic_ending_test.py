@@ -36,7 +36,7 @@ class Ending(unittest.TestCase):
 
     def test_producers_give_up_at_a_quota(self):
         self.cluster.put_topic("limited/*", quota={"bytes": 100})
-        self.assertEqual([self.error_of("limited.a", value="x" * 100) for _ in range(2)], [None, "POLICY_VIOLATION"])
+        self.assertEqual([self.error_of("limited.a", value="x" * 60) for _ in range(2)], [None, "POLICY_VIOLATION"])
 
     def test_a_commit_fails_whole_if_a_topic_was_closed_and_the_producer_continues(self):
         for topic in ("debit", "credit"):

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ struct UsagePage {
   wire::Quota quota;
   std::vector<Row> rows = {};  ///< by name; a tenant without topics has none
   std::string next = {};       ///< `from` of the next page; empty = this is the last
+  /// The quotas that replace `quota`, for the tenants of the rows and for UsageQuery::from.
+  std::map<std::string, wire::Quota> own_quotas = {};
 };
 
 }  // namespace weir::broker

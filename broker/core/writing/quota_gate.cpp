@@ -119,7 +119,7 @@ std::optional<wire::Refused> QuotaGate::add(const WriteRequest& request, Growths
 }
 
 std::uint64_t QuotaGate::size_of(const wire::PublishView& events, std::uint32_t ordinal) const {
-  return events.body_size(ordinal) + events.counted_header_size(ordinal);
+  return events.body_size(ordinal) + counted_metadata(events, ordinal, state_.level());
 }
 
 QuotaGate::Demand QuotaGate::demand_of(const wire::PublishView& events, std::uint32_t ordinal) const {
@@ -147,9 +147,11 @@ bool QuotaGate::retention_makes_room(std::string_view topic, std::uint64_t used,
 
 std::optional<wire::Refused> QuotaGate::add(std::string_view topic, Demand demand, Growths& growths) {
   const std::uint64_t bytes = demand.bytes;
-  for (const Defaults::Row& row : state_.topics().defaults().rows()) {
-    if (!row.quota.is_set() || !row.pattern.matches(topic)) { continue; }
+  const Defaults& defaults = state_.topics().defaults();
+  for (const Defaults::Row* const matching : defaults.quotas_over(topic)) {
+    const Defaults::Row& row = *matching;
     const QuotaBook::Account account = QuotaBook::account_of(row, topic);
+    if (defaults.own_quota(row, account.second, state_.level()) != nullptr) { continue; }
     const QuotaUsage used = book_.used(account);
     Growth& own = growths[account];
     Growth& all = pending_[account];
@@ -157,8 +159,10 @@ std::optional<wire::Refused> QuotaGate::add(std::string_view topic, Demand deman
     all.bytes += bytes;
     const std::uint64_t limit = row.quota.bytes;
     const std::uint64_t needed = used.bytes + all.bytes + (bytes == 0 ? 1 : 0);
-    if (limit != 0 && demand.needs_room && needed > limit &&
-        (needed > 2 * limit || !retention_makes_room(topic, used.bytes, limit))) {
+    const bool is_full = limit != 0 && demand.needs_room && needed > limit;
+    // A write that is merely too large must not cost its tenant any events.
+    if (is_full && used.bytes > limit / 2) { book_.note_full(account, limit); }
+    if (is_full && (needed > 2 * limit || !retention_makes_room(topic, used.bytes, limit))) {
       book_.press(account);
       return over_quota(account, "quota.bytes", row.quota.bytes);
     }

@@ -17,7 +17,8 @@ namespace weir::broker {
 
 class QuotaGate {
  public:
-  QuotaGate(const StateView& state, std::size_t looks) : state_(state), book_(state, looks) {}
+  QuotaGate(const StateView& state, const RetentionLimits& retention, std::size_t looks)
+      : state_(state), book_(state, retention, looks) {}
 
   [[nodiscard]] QuotaBook& book() { return book_; }
   /// Unless it is refused, the write counts as used until it gets its response. One that exceeds a quota but may be a

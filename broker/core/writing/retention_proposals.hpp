@@ -44,6 +44,10 @@ class RetentionProposals : public Task {
   }
   /// An entry was applied. Its topics may have events that can be removed.
   void applied(const DecodedEntry& entry, const Applied& applied);
+  /// RetentionWatch::trim.
+  void trim(const std::vector<TopicId>& topics) {
+    for (const TopicId topic : topics) { watch_.trim(topic); }
+  }
   /// There is more to look at than one tick() does.
   [[nodiscard]] bool is_behind() const override {
     return (watch_.is_behind() || has_catching_up_to_do()) && open_searches_ == 0;

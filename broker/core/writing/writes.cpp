@@ -41,7 +41,7 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       follower_room_(replica, clock),
       growth_(self.config().packs, state, disk),
       cluster_backlog_(self, state, roster, replica, backlog, network, clock),
-      quota_gate_(state, self.config().looks_per_turn),
+      quota_gate_(state, self.config().retention, self.config().looks_per_turn),
       own_repeats_(state, reader, packs),
       forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
                  [this](WriteJob job) { submit(std::move(job)); }),

@@ -54,10 +54,10 @@ wire::Quota quota_of(const Defaults& defaults, std::string_view pattern) {
 
 std::string all_defaults_json(const Defaults& defaults, const Caller& caller) {
   std::string rows;
-  for (const Defaults::Row& row : defaults.rows()) {
-    if (!authorize_topic(caller, row.pattern.text())) { continue; }
+  for (const Defaults::Row* const row : defaults.all()) {
+    if (!authorize_topic(caller, row->pattern.text())) { continue; }
     if (!rows.empty()) { rows += ','; }
-    rows += defaults_json(row.pattern.text(), row.settings, row.senders, row.quota);
+    rows += defaults_json(row->pattern.text(), row->settings, row->senders, row->quota);
   }
   return R"({"defaults":[)" + rows + "]}";
 }

@@ -70,7 +70,12 @@ std::string usage_json(std::string_view pattern, const UsagePage& page) {
   std::string_view separator;
   for (const auto& [tenant, usage] : page.rows) {
     json += std::exchange(separator, ",");
-    JsonObject(json).text_or_null("tenant", tenant).number("bytes", usage.bytes).number("topics", usage.topics).end();
+    JsonObject row(json);
+    row.text_or_null("tenant", tenant).number("bytes", usage.bytes).number("topics", usage.topics);
+    if (const auto own = page.own_quotas.find(tenant); own != page.own_quotas.end()) {
+      row.raw("quota", quota_json(own->second));
+    }
+    row.end();
   }
   json += ']';
   if (!page.next.empty()) { object.text("next", page.next); }

@@ -134,7 +134,8 @@ R"json({
   }},
   "Usage": {"type": "object", "required": ["pattern", "quota", "usage"], "properties": {
     "pattern": {"type": "string"}, "quota": {"$ref": "#/components/schemas/Quota"}, "next": {"type": "string"},
-    "usage": {"type": "array", "items": {"type": "object", "required": ["tenant", "bytes", "topics"], "properties": {"tenant": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "topics": {"type": "integer"}}}}
+    "usage": {"type": "array", "items": {"type": "object", "required": ["tenant", "bytes", "topics"], "properties": {"tenant": {"type": ["string", "null"]}, "bytes": {"type": "integer"}, "topics": {"type": "integer"},
+      "quota": {"$ref": "#/components/schemas/Quota", "description": "The tenant's own quota, if one replaces the pattern's."}}}}
   }},
   "Transaction": {"type": "object", "required": ["state"], "properties": {
     "id": {"type": "string"}, "id_base64": {"type": "string", "description": "Instead of an `id` that is not UTF-8."},

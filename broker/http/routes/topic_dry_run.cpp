@@ -221,11 +221,12 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
   if (!passed) { co_return to_response(passed.error()); }
   const Decision foreseen = co_await foresee_condition(thread, asked);
   if (!foreseen) { co_return to_response(foreseen.error()); }
+  const auto status = co_await thread->status();
   Defaults defaults = thread->senders().defaults;
   SettingsChange change{.before = row_settings_json(defaults.find(asked.topic))};
   if (asked.is_of_pattern()) { assumed.push_back(asked); }
   for (const wire::TopicChange& each : assumed) {
-    const wire::Outcome outcome = defaults.change(each);
+    const wire::Outcome outcome = defaults.change(each, status->level.in_force);
     if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
       co_return to_response(failure_of(*refused, Retry::safe));
     }

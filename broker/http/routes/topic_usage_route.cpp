@@ -50,11 +50,8 @@ std::expected<UsageRequest, Failure> parse_usage(const Request& request, std::st
 
 /// The pattern of the topics whose usage is asked for.
 std::string usage_scope(const UsageRequest& asked, const wire::Quota& quota) {
-  std::string scope = asked.query.pattern;
-  if (asked.tenant.empty() || quota.tenant_level == 0) { return scope; }
-  std::size_t begin = 0;
-  for (unsigned level = 1; level < quota.tenant_level; ++level) { begin = scope.find('/', begin) + 1; }
-  return scope.replace(begin, 1, asked.tenant);
+  const bool is_whole = asked.tenant.empty() || quota.tenant_level == 0;
+  return is_whole ? asked.query.pattern : pattern_of_tenant(asked.query.pattern, quota, asked.tenant);
 }
 
 /// Leaves the one row of this tenant, which uses nothing if it has none.

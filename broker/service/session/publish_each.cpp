@@ -48,11 +48,8 @@ struct TopicFacts {
 /// The pattern and the tenant of each quota that the topic counts against.
 std::string quotas_over(std::string_view topic, const Defaults& defaults) {
   std::string text;
-  for (const Defaults::Row& row : defaults.rows()) {
-    if (!row.quota.is_set() || !row.pattern.matches(topic)) { continue; }
-    std::string_view rest = row.quota.tenant_level == 0 ? std::string_view() : topic;
-    for (unsigned level = 1; level < row.quota.tenant_level; ++level) { rest.remove_prefix(rest.find('/') + 1); }
-    text.append(row.pattern.text()).append(" ").append(rest.substr(0, rest.find('/'))).append(" ");
+  for (const Defaults::Row* const row : defaults.quotas_over(topic)) {
+    text.append(row->pattern.text()).append(" ").append(row->tenant_of(topic)).append(" ");
   }
   return text;
 }

@@ -17,10 +17,11 @@ std::string word_or_dash(const std::string& word) {
   return word.empty() ? "-" : escape(word);
 }
 
-std::string tenant_usage_json(const client::TenantUsage& used, const client::Quota& quota) {
+std::string tenant_usage_json(const client::TenantUsage& used) {
   return R"({"tenant":)" + (used.tenant.empty() ? "null" : client::json_quoted(used.tenant)) + R"(,"bytes":)" +
          std::to_string(used.bytes) + R"(,"topics":)" + std::to_string(used.topics) + R"(,"quota":{"bytes":)" +
-         quota_limit_text(quota.bytes, "null") + R"(,"topics":)" + quota_limit_text(quota.topics, "null") + "}}\n";
+         quota_limit_text(used.quota.bytes, "null") + R"(,"topics":)" + quota_limit_text(used.quota.topics, "null") +
+         "}}\n";
 }
 
 std::string delayed_event_text(const client::DelayedEvent& delayed, Format format) {
@@ -68,10 +69,10 @@ ExitCode run_topic_usage(const TopicOptions& options, const Invocation& invocati
     if (!page) { return report(page.error()); }
     for (const client::TenantUsage& used : page->usage) {
       if (is_table) {
-        table.add({word_or_dash(used.tenant), std::to_string(used.bytes), quota_limit_text(page->quota.bytes, "-"),
-                   std::to_string(used.topics), quota_limit_text(page->quota.topics, "-")});
+        table.add({word_or_dash(used.tenant), std::to_string(used.bytes), quota_limit_text(used.quota.bytes, "-"),
+                   std::to_string(used.topics), quota_limit_text(used.quota.topics, "-")});
       } else {
-        print_data(tenant_usage_json(used, page->quota));
+        print_data(tenant_usage_json(used));
       }
     }
     wanted.from = page->next;

@@ -108,8 +108,9 @@ class Commands(CommandCase):
             self.weir("pub", f"shops/{tenant}/1", tenant)
         self.assertIn("Quota exceeded", self.weir_error("pub", "shops/ann/2", "x"))
         rows = [line.split() for line in self.weir("topic", "usage", pattern).splitlines()[1:]]
-        self.assertEqual(rows, [["ann", "3", "1024", "1", "1"], ["bo", "2", "1024", "1", "1"]])
-        used = {"tenant": "bo", "bytes": 2, "topics": 1, "quota": {"bytes": 1024, "topics": 1}}
+        self.assertEqual(rows, [["ann", "13", "1024", "1", "1"], ["bo", "12", "1024", "1", "1"]], "with text/plain")
+        self.weir("topic", "create", "shops/bo/**", "--quota", "bytes=2KiB")
+        used = {"tenant": "bo", "bytes": 12, "topics": 1, "quota": {"bytes": 2048, "topics": None}}
         self.assertEqual(self.weir_json("topic", "usage", pattern, "--tenant", "bo"), [used])
         self.weir("topic", "set", pattern, "--quota", "off")
         self.weir("pub", "shops/ann/2", "x")

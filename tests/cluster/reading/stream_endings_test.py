@@ -261,6 +261,17 @@ class Forgotten(EndingsCase):
         for start in ("0", "earliest", "-9", "state"):
             self.expect(self.stream(f"from={start}"), "event", offset=0, data=5)
 
+    def test_the_topics_of_another_parent_are_no_gap(self):
+        mine, theirs = f"{self.group}/ann/1", f"{self.group}/bob/1"
+        self.ask(201, "PUT", f"/v1/topics/{mine}", {"expire": "off"})
+        cursor = self.post(1, mine)["cursor"]
+        self.topic = theirs
+        self.post(2)
+        self.forget()
+        self.post(3, mine)
+        self.expect(self.stream(f"from=after:{cursor}", f"{self.group}/ann/*"), "event", data=3)
+        self.expect(self.stream(f"from=after:{cursor}", f"{self.group}/bob/*"), "gap", cause="expired")
+
     def test_a_backward_reader_does_not_take_the_tail_for_the_whole(self):
         self.publish([1, 2, 3])
         older = f"order=desc&from=before:{self.get('order=desc&limit=1').json()['cursor']}"

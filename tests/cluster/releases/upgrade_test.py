@@ -44,6 +44,7 @@ class Mixture(threading.Thread):
 
     def run(self):
         self.ask("PUT", "/v1/topics/kept", {"dedup": "forever", "retention": {"count": 20}})
+        self.ask("PUT", "/v1/topics/*", {"quota": {"bytes": "1GiB"}})
         while not self.stopping.wait(0.005):
             n = self.done
             self.done += 1

@@ -12,8 +12,8 @@ from broker_client import bearer
 from cluster import Cluster, wait_until
 from pipelining import outcome, pipeline, pub
 
-# With its quotes, a payload of 100 bytes.
-HUNDRED = "x" * 98
+# With its quotes and its content type, it counts 100 bytes.
+HUNDRED = "x" * (98 - len("application/json"))
 
 
 class Quotas(ApiCase):
@@ -32,7 +32,7 @@ class Quotas(ApiCase):
         return [tuple(row.values()) for row in self.ask(200, "GET", f"/v1/usage/{pattern}", **query)["usage"]]
 
     def test_a_full_tenant_can_only_retry_and_remove(self):
-        self.limit("b/*/**", bytes=200, tenant=2)
+        self.limit("b/*/**", bytes=201, tenant=2)
         self.post(201, "b/ann/1", id="a")
         self.post(202, "b/ann/2", delay="1h")
         problem = self.refused(429, "quota-exceeded", "POST", "/v1/events/b/ann/1", HUNDRED)
@@ -43,18 +43,38 @@ class Quotas(ApiCase):
         events = [{"topic": f"b/{name}/1", "id": "a", "data": HUNDRED} for name in ("ann", "bob")]
         response = self.ask(200, "POST", "/v1/batch", {"publish": events}, atomic="false")
         self.assert_has(response, stored=1, duplicates=1, refused=0)
-        self.assertEqual(self.usage("b/*/**"), [("ann", 200, 2), ("bob", 100, 1)])
+        tombstone = len("k" + "application/vnd.weir.tombstone")
+        self.assertEqual(self.usage("b/*/**"), [("ann", 201 + tombstone, 2), ("bob", 101, 1)])
         self.ask(200, "DELETE", "/v1/topics/b/ann/2")
-        self.post(201, "b/ann/1")
+        self.ask(201, "POST", "/v1/events/b/ann/1", "x" * 10)
+
+    def test_keys_ids_and_headers_count(self):
+        self.limit("k/*", bytes=1000)
+        event = {"topic": "k/1", "data_base64": "", "id": "i" * 200, "key": "k" * 200, "headers": {"h": "h" * 199}}
+        self.ask(201, "POST", "/v1/batch", {"publish": [event]})
+        self.assertEqual(self.usage("k/*"), [(None, 600 + len("application/octet-stream"), 1)])
+        self.refused(429, "quota-exceeded", "POST", "/v1/batch", {"publish": [event | {"id": "j" * 200}]})
+
+    def test_a_plan_replaces_the_quota_of_its_tenant_and_shows_in_the_usage(self):
+        self.limit("p/*/**", bytes=100, tenant=2)
+        for tenant in "acme", "new":
+            self.limit(f"p/{tenant}/**", bytes=200)
+        for status, tenant in (201, "bob"), (429, "bob"), (201, "acme"), (201, "acme"), (429, "acme"):
+            self.post(status, f"p/{tenant}/log")
+        self.assertEqual(self.usage("p/*/**"), [("acme", 200, 1, {"bytes": 200}), ("bob", 100, 1)])
+        self.assertEqual(self.usage("p/*/**", tenant="new"), [("new", 0, 0, {"bytes": 200})])
+        listed = [row["pattern"] for row in self.ask(200, "GET", "/v1/defaults")["defaults"]]
+        self.assertEqual([one for one in listed if one.startswith("p/")], ["p/acme/**", "p/new/**", "p/*/**"])
+        self.check_members_agree(3)
 
     def test_topics_from_before_the_quota_count(self):
         self.post(201, "n/1")
-        self.limit("n/*", topics=1)
+        self.limit("n/*", topics=1, bytes="1MiB")
         wait_until(lambda: all(one.client.get("/v1/usage/n/*").status == 200 for one in self.cluster), 30, "counted")
         self.post(429, "n/2")
         self.refused(429, "quota-exceeded", "PUT", "/v1/topics/n/2")
         self.post(201, "n/1")
-        self.assertEqual(self.usage("n/*"), [(None, 200, 1)])
+        self.assertEqual(self.usage("n/*"), [(None, len(HUNDRED) + 2 + 100, 1)], "of the first, only its payload")
         self.ask(400, "GET", "/v1/usage/n/*", tenant="1")
 
     def test_a_quota_stays_unless_it_is_named(self):
@@ -68,7 +88,7 @@ class Quotas(ApiCase):
         self.ask(404, "GET", "/v1/usage/s/*")
 
     def test_usage_comes_in_pages_or_for_one_tenant(self):
-        self.limit("u/*", topics=1, tenant=2)
+        self.limit("u/*", topics=1, bytes="1MiB", tenant=2)
         for tenant in "ace":
             self.post(201, f"u/{tenant}")
         first = self.ask(200, "GET", "/v1/usage/u/*", limit=2)
@@ -87,8 +107,8 @@ class Quotas(ApiCase):
         self.assertEqual({one["problem"]["title"] for one in results if "problem" in one}, {"Quota exceeded"})
 
     def test_pipelined_events_of_others_pass(self):
-        self.limit("piped/*", bytes=30_000)
-        messages = [pub("piped/a" if n % 2 else "unlimited", str(n), HUNDRED) for n in range(1000)]
+        self.limit("piped/*", bytes=300 * 103)
+        messages = [pub("piped/a" if n % 2 else "unlimited", f"{n:03}", HUNDRED) for n in range(1000)]
         outcomes = [outcome(response) for response in pipeline(self.socket(), messages)]
         self.assertEqual(outcomes[::2], [(n, False) for n in range(500)])
         self.assertEqual(outcomes.count("quota-exceeded"), 200)

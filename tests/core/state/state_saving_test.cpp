@@ -110,6 +110,24 @@ class ChangingState {
   std::uint64_t now_ms_ = 1'000;
 };
 
+TEST(StateSaving, WritesTheVersionThatEveryMemberOfItsLevelReads) {
+  Applying log;
+  const auto saved = [&log](wire::Level level) {
+    log.apply(level_entry(level));
+    return log.state.save();
+  };
+  const std::string before = saved(wire::Level::saved_state_13);
+  EXPECT_EQ(ImageReader::open(before, kStateMagic)->version(), 13);
+  EXPECT_TRUE(before.ends_with(std::string_view("\x24\0\0\0\0\0", 6))) << "the last section of level 9 is empty";
+  const std::string after = saved(wire::Level::saved_state_14);
+  EXPECT_EQ(ImageReader::open(after, kStateMagic)->version(), 14);
+  for (const std::string& each : {before, after}) {
+    LocalState restored;
+    ASSERT_TRUE(restored.restore(each));
+    EXPECT_EQ(restored.save(), each);
+  }
+}
+
 /// No leader trims this state, and each look changes it. So it grows by a factor in each round, and they must be few.
 void check_saving_in_steps(std::uint64_t seed) {
   SCOPED_TRACE("WEIR_SEED=" + std::to_string(seed));

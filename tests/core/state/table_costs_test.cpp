@@ -49,6 +49,10 @@ void limit_tenants(PackedNode& on) {
                    .topic = "u/*", .settings = {}, .quota = wire::Quota{.bytes = 1U << 30U, .tenant_level = 2}});
 }
 
+wire::TopicChange plan_of(const std::string& tenant) {
+  return {.topic = "p/" + tenant + "/**", .settings = {}, .quota = wire::Quota{.bytes = 1U << 30U}};
+}
+
 std::vector<TableUse> uses_of_topics() {
   return {
       {.tables = {"topics"},
@@ -64,6 +68,12 @@ std::vector<TableUse> uses_of_topics() {
                   PackedNode& on,
                   const std::string& row) { publish_one(on, {.topic = "u/" + row, .headers = {{"h", header}}}); },
        .prepare = limit_tenants},
+      {.tables = {"plans"},
+       .add = [](PackedNode& on, const std::string& row) { accepted(on, plan_of(row)); },
+       .prepare =
+           [](PackedNode& on) {
+             for (std::size_t i = 0; i < wire::kDefaultsMax; ++i) { accepted(on, plan_of(std::to_string(i))); }
+           }},
       {.tables = {"senders"},
        .add =
            [](PackedNode& on, const std::string& row) {
@@ -271,6 +281,39 @@ TEST_P(CostsOfTable, DoNotGrowWithIt) {
 
 INSTANTIATE_TEST_SUITE_P(TableCosts, CostsOfTable, testing::ValuesIn(all_uses()), testing::PrintToStringParamName());
 
+TEST(TableCosts, OfAPublishDoNotGrowWithThePlansOfTenants) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  const auto cost_among = [](std::size_t plans) {
+    PackedNode on;
+    accepted(on,
+             wire::TopicChange{.topic = "p/*/**", .settings = {}, .quota = wire::Quota{.bytes = 1, .tenant_level = 2}});
+    for (std::size_t i = 0; i < plans; ++i) { accepted(on, plan_of(std::to_string(i))); }
+    on.pass_ms(100);
+    const auto publish = [&on] { publish_one(on, {.topic = "p/0/log", .key = "k", .body = "more than one byte"}); };
+    publish();
+    return std::min(instructions_of(publish), instructions_of(publish));
+  };
+  const std::uint64_t alone = cost_among(1);
+  // A deeper tree adds a few per cent. A visit of each plan would add more than ten instructions for each.
+  EXPECT_LE(cost_among(10'000), alone + (alone / 32) + 10'000);
+}
+
+TEST(TableCosts, OfForgettingDoNotGrowWithTheParents) {
+  if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
+  ForgottenParents parents;
+  std::uint64_t next = 0;
+  const auto forget = [&] {
+    ++next;
+    parents.add("a/" + std::to_string(next) + "/1", {.to = Position{next}, .at = raft::Index{next}});
+  };
+  const auto cost_at = [&](std::size_t rows) {
+    while (parents.rows().size() < rows) { forget(); }
+    return instructions_of(forget);
+  };
+  const std::uint64_t small = cost_at(1'000);
+  EXPECT_LE(cost_at(10'000), small + 9'000);
+}
+
 TEST(TableCosts, OfASignInDoNotGrowWithTheRevocations) {
   if (!kCountsInstructions) { GTEST_SKIP() << "instructions cannot be counted in this build"; }
   Revocations table;
@@ -404,9 +447,11 @@ TEST(TableCosts, OfPacksDoNotGrowEither) {
 }
 
 TEST(TableCosts, AreMeasuredForEveryTableThatGrows) {
-  std::set<std::string> measured{"levels", "upload_bound", "packs", "leaps", "dropped_retractions"};
+  std::set<std::string> measured{"levels", "upload_bound",        "packs",
+                                 "leaps",  "dropped_retractions", "forgotten_parents"};
   for (const TableUse& use : all_uses()) { measured.insert(use.tables.begin(), use.tables.end()); }
   const std::set<std::string> tables{
+      "plans",  // a part of `topics`
 #define WEIR_TABLE(Class, member, section, lifecycle) #member,
 #define WEIR_SECTION(section)
 #include "broker/core/state/tables/tables.inc"

@@ -29,6 +29,15 @@ class DefaultsTest : public testing::Test {
   std::string publish(const std::string& topic, const std::string& id = "") {
     return outcome(log.publish({{.events = {{.topic = topic, .id = id}}}}));
   }
+  static wire::TopicChange plan(const std::string& pattern, std::uint64_t bytes = 100) {
+    return {.topic = pattern, .settings = {}, .quota = wire::Quota{.bytes = bytes}};
+  }
+  /// `t/FROM/**` and so on.
+  void add_plans(std::size_t from, std::size_t to) {
+    for (std::size_t i = from; i < to; ++i) {
+      ASSERT_EQ(outcome(log.change(plan("t/" + std::to_string(i) + "/**"))), "created 0-0") << i;
+    }
+  }
   [[nodiscard]] Topic topic(const std::string& name) const {
     return log.state.topics()[log.state.topics().find(name).value()];
   }
@@ -107,13 +116,71 @@ TEST_F(DefaultsTest, ReachManyTopicsInSteps) {
 }
 
 TEST_F(DefaultsTest, AreBounded) {
-  for (std::size_t i = 0; i < kDefaultsMax; ++i) {
+  for (std::size_t i = 0; i < wire::kDefaultsMax; ++i) {
     ASSERT_EQ(ask(std::to_string(i) + "/*", keeping(1)), "created 0-0") << i;
   }
   EXPECT_EQ(ask("a/*", keeping(1)), "quota(0)");
   EXPECT_EQ(ask("7/*", keeping(2)), "changed 0-0");
   ask("7/*", {}, Action::remove);
   EXPECT_EQ(ask("a/*", keeping(1)), "created 0-0");
+}
+
+TEST_F(DefaultsTest, AtLevel9PlansCountLikeOtherPatternsAndHaveThePinnedDigest) {
+  log.apply(level_entry(wire::Level::saved_state_13));
+  ask("t/*/**", keeping(1));
+  ask("t/1/x/*", keeping(1));
+  add_plans(2, wire::kDefaultsMax);
+  EXPECT_EQ(outcome(log.change(plan("t/more/**"))), "quota(0)");
+  EXPECT_EQ(ask("a/*", keeping(1)), "quota(0)");
+  EXPECT_EQ(ask("t/7/**", keeping(1)), "changed 0-0");
+  EXPECT_EQ(log.state.topics().defaults().digest(), 0xB81392B40F35D328U);
+  const Defaults& defaults = log.state.topics().defaults();
+  const Defaults::Row each{.pattern = Pattern::parse("t/*/**").value(),
+                           .settings = {},
+                           .senders = {},
+                           .quota = {.bytes = 1, .tenant_level = 2}};
+  EXPECT_EQ(defaults.own_quota(each, "8", log.state.level()), nullptr);
+  EXPECT_EQ(defaults.own_quota(each, "8", wire::Level::tenant_plans), defaults.find("t/8/**"));
+}
+
+TEST_F(DefaultsTest, PlansHaveALimitOfTheirOwnAndAreSavedInSteps) {
+  log.apply(level_entry(wire::Level::tenant_plans));
+  add_plans(0, wire::kPlansMax);
+  EXPECT_EQ(outcome(log.change(plan("t/more/**"))), "quota(0)");
+  for (std::size_t i = 0; i < wire::kDefaultsMax; ++i) {
+    ASSERT_EQ(ask(std::to_string(i) + "/*", keeping(1)), "created 0-0") << i;
+  }
+  EXPECT_EQ(ask("t/7/**", keeping(1)), "quota(0)") << "with a setting, it is no plan";
+  EXPECT_EQ(outcome(log.change(plan("7/*"))), "quota(0)") << "and without one, this is";
+
+  const std::string whole = log.state.save();
+  const std::uint64_t digest = log.state.topics().settings_digest();
+  log.state.begin_saving({});
+  EXPECT_FALSE(log.state.go_on_saving(1'000));
+  EXPECT_EQ(outcome(log.change(plan("t/9999/**", 200))), "changed 0-0");
+  EXPECT_NE(log.state.topics().settings_digest(), digest);
+  EXPECT_EQ(ask("t/9998/**", {}, Action::remove), "removed 0-0");
+  EXPECT_TRUE(log.state.go_on_saving(SIZE_MAX) == whole);
+  LocalState restored;
+  ASSERT_TRUE(restored.restore(whole));
+  EXPECT_EQ(restored.topics().settings_digest(), digest);
+  EXPECT_EQ(restored.topics().defaults().all().size(), wire::kPlansMax + wire::kDefaultsMax);
+}
+
+TEST_F(DefaultsTest, ATopicFindsThePlansOfEveryShapeThatMatchIt) {
+  log.apply(level_entry(wire::Level::tenant_plans));
+  const std::vector<std::string> patterns{"**", "*", "*/b", "*/b/*", "a/*", "a/**", "a/*/c", "a/b/*", "a/b/**", "b/*"};
+  for (const std::string& pattern : patterns) { log.change(plan(pattern)); }
+  ask("b/*", {}, Action::remove);
+  for (const char* const name : {"a", "a/b", "a/b$2", "a/b/c", "a/x/c", "a/b/c/d", "b/b", "$replay/b"}) {
+    std::multiset<std::string> expected;
+    for (const std::string& pattern : patterns) {
+      if (pattern != "b/*" && Pattern::parse(pattern)->matches(name)) { expected.insert(pattern); }
+    }
+    std::multiset<std::string> found;
+    for (const auto* const row : log.state.topics().defaults().quotas_over(name)) { found.insert(row->pattern.text()); }
+    EXPECT_EQ(found, expected) << name;
+  }
 }
 
 TEST_F(DefaultsTest, ComeBackFromTheSavedStateAndAreInTheDigest) {

@@ -272,10 +272,10 @@ TEST_F(TopicEnds, APackThatIsBuiltLateHoldsWhatWasThereAtItsCut) {
   EXPECT_TRUE(topics().rule_history().forgotten().empty());
 }
 
-TEST_F(TopicEnds, ForgottenTopicsLeaveNothingInTheSavedState) {
+TEST_F(TopicEnds, ForgottenTopicsLeaveOnlyTheirParentsInTheSavedState) {
   change(expiring("a/**"));
   std::vector<std::size_t> sizes;
-  for (const char* const prefix : {"a/1/", "a/2/", "a/3/"}) {
+  for (const char* const prefix : {"a/1", "a/2", "a/3"}) {
     on.publish(to_topics_of_their_own(3'000, prefix));
     on.pass_ms(2 * kExpireMs);
     // Readers that follow removals are told for a week. Then each entry drops some of the records.
@@ -286,7 +286,9 @@ TEST_F(TopicEnds, ForgottenTopicsLeaveNothingInTheSavedState) {
   }
   EXPECT_EQ(topics().forgotten().count(), 9'000U);
   EXPECT_EQ(topics().size() + topics().events().forgotten_count() + on.shelf().packs.size(), 0U);
-  EXPECT_EQ(sizes.back(), sizes.front());
+  constexpr std::size_t kParentBytes = 48;
+  EXPECT_EQ(on.state().tables().forgotten_parents.rows().size(), 4U);
+  EXPECT_EQ(sizes.back(), sizes.front() + (2 * kParentBytes));
 }
 
 TEST_F(TopicEnds, AClaimOfAnotherNameOutlivesForgetting) {
@@ -357,9 +359,9 @@ TEST_F(TopicEnds, EachTenantHasItsQuotaAndRetriesAndRemovalsPass) {
   on.pack_all();
   on.restart();
   on.pass_ms(100);
-  EXPECT_EQ(usage(), "x:2,9 y:1,2 ");
+  EXPECT_EQ(usage(), "x:2,40 y:1,2 ") << "with the key and the type of the tombstone";
   change({.topic = "t/x/2", .action = wire::TopicAction::remove, .settings = {}});
-  EXPECT_EQ(usage(), "x:1,4 y:1,2 ");
+  EXPECT_EQ(usage(), "x:1,35 y:1,2 ");
 }
 
 TEST_F(TopicEnds, ARefusalNamesTheEventThatExceedsTheQuota) {
@@ -372,7 +374,7 @@ TEST_F(TopicEnds, ARefusalNamesTheEventThatExceedsTheQuota) {
 
 TEST_F(TopicEnds, AFullQuotaPassesOnlyWhatEndsOrReplacesSomething) {
   change({.topic = "t/*/**", .settings = {}, .quota = wire::Quota{.bytes = 10, .tenant_level = 2}});
-  const wire::EventView timer{.topic = "t/x/1", .key = "k", .headers = {kReplaces}, .body = "1234567890"};
+  const wire::EventView timer{.topic = "t/x/1", .key = "k", .headers = {kReplaces}, .body = "123456789"};
   send(in_envelope(timer, "+60000"));
   EXPECT_EQ(send({.topic = "t/x/1", .headers = {{"large", "header"}}}), "quota_exceeded(0)");
   EXPECT_NE(send(in_envelope(timer, "+90000")), "quota_exceeded(0)");
@@ -391,6 +393,34 @@ TEST_F(TopicEnds, AQuotaAsLargeAsTheRetentionDoesNotJam) {
     on.pass_ms(1'500);
   }
   EXPECT_EQ(usage(), "x:1,80 ");
+}
+
+TEST_F(TopicEnds, ATenantsOwnQuotaReplacesOnlyTheOneForEachTenant) {
+  const auto limit = [this](const std::string& pattern, wire::Quota quota) {
+    change({.topic = pattern, .settings = {}, .quota = quota});
+  };
+  const auto stores = [this](const char* topic, std::size_t bytes) {
+    return send({.topic = topic, .body = std::string(bytes, 'x')}).contains('@');
+  };
+  limit("t/*/**", {.bytes = 10, .topics = 1, .tenant_level = 2});
+  limit("t/**", {.bytes = 100});
+  limit("t/big/**", {.bytes = 1'000});
+  limit("t/small/**", {.bytes = 5});
+  limit("t/narrow/*", {.bytes = 1'000});
+  EXPECT_FALSE(stores("t/other/1", 11));
+  EXPECT_FALSE(stores("t/narrow/1", 11)) << "its pattern is another";
+  EXPECT_FALSE(stores("t/small/1", 6));
+  EXPECT_TRUE(stores("t/big/1", 50));
+  on.restart();
+  EXPECT_TRUE(stores("t/big/2", 50));
+  EXPECT_FALSE(stores("t/big/2", 1)) << "the quota of all tenants still holds";
+  const UsagePage page = on.node->usage({.pattern = "t/*/**"}).value();
+  EXPECT_THAT(page.own_quotas, testing::ElementsAre(testing::Pair("big", wire::Quota{.bytes = 1'000})));
+  limit("t/**", {});
+  EXPECT_TRUE(stores("t/big/2", 1));
+  limit("t/big/**", {});
+  EXPECT_FALSE(stores("t/big/2", 1));
+  EXPECT_EQ(usage(), "big:2,101 ");
 }
 
 TEST_F(TopicEnds, ANewQuotaLeavesTheCountsOfOthers) {

@@ -153,13 +153,20 @@ std::uint64_t Model::bytes(const std::string& topic) const {
 Model::Usage Model::usage(std::string_view prefix) const {
   Usage usage;
   for (auto each = topics_.lower_bound(prefix); each != topics_.end() && each->first.starts_with(prefix); ++each) {
+    const Topic& topic = each->second;
+    const bool is_compacted = settings_of(each->first).back().compact == true;
+    // Metadata is kept by ranges of events. Once some have gone, only a recount of all makes it exact.
+    const bool is_recounted = is_compacted && !topic.positions.empty() && !packs_.empty() &&
+                              events_[topic.positions.back() - 1].log_index <= packs_.back().last;
     Usage own;
-    for (const std::uint64_t position : each->second.positions) {
+    for (const std::uint64_t position : topic.positions) {
       const ModelEvent& event = events_[position - 1];
       own.least += event.removed_by ? 0 : event.body.size();
       own.most += event.omitted_by ? 0 : event.body.size();
+      const bool must_count = is_recounted || (event.is_under_quota && topic.first_offset == 0);
+      usage.least += must_count && !event.removed_by ? event.metadata : 0;
+      usage.most += is_recounted && event.omitted_by ? 0 : event.metadata;
     }
-    const bool is_compacted = settings_of(each->first).back().compact == true;
     usage.least += is_compacted ? own.least : std::min(own.least, each->second.bytes);
     usage.most += is_compacted ? own.most : std::max(own.most, each->second.bytes);
   }

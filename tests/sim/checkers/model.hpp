@@ -97,8 +97,8 @@ class Model {
   [[nodiscard]] std::uint64_t first_offset(const std::string& topic) const;
   /// Of the bodies from its floor on. Holes count too.
   [[nodiscard]] std::uint64_t bytes(const std::string& topic) const;
-  /// The same without holes, of all topics whose names begin so. A withdrawn event may count for as long as it is
-  /// stored and, unless its topic is compacted, until a quota's next recount.
+  /// The same without holes and with metadata, of all topics whose names begin so. A withdrawn event may count for as
+  /// long as it is stored and, unless its topic is compacted, until a quota's next recount.
   struct Usage {
     std::uint64_t least = 0;
     std::uint64_t most = 0;
@@ -371,6 +371,7 @@ class Model {
   std::map<std::string, std::vector<BatchAnswer>> answers_;
   std::set<std::string> tokens_;
   std::uint64_t default_expire_ms_ = 0;
+  bool has_quota_ = false;                      ///< the compacted topics have one
   std::map<std::uint64_t, std::string> names_;  ///< of topics, by number
   TopicId next_number_;
   std::map<std::string, std::uint64_t> forgotten_;  ///< the last forgotten position of each name

@@ -62,12 +62,14 @@ struct ModelEvent {
   bool has_empty_key = false;
   bool has_ttl = false;
   std::string subject = {};
-  std::uint64_t original = 0;  ///< of a dead letter, or of its replayed copy: the position of the event that died
-  bool is_compacted = false;   ///< that is what has removed it
-  bool is_withdrawn = false;   ///< or a client has: DELETE /v1/events
-  bool is_undone = false;      ///< withdrawn from a topic that was not compacted, so it has replaced nothing
-  bool is_named_late = false;  ///< a removal was applied after a merge had left it out
-  bool is_needed = true;       ///< a reader that misses it must be told
+  std::uint64_t metadata = 0;   ///< what a quota may count besides its body, by the level at which it was stored
+  bool is_under_quota = false;  ///< it was stored under one, so that counts without a recount
+  std::uint64_t original = 0;   ///< of a dead letter, or of its replayed copy: the position of the event that died
+  bool is_compacted = false;    ///< that is what has removed it
+  bool is_withdrawn = false;    ///< or a client has: DELETE /v1/events
+  bool is_undone = false;       ///< withdrawn from a topic that was not compacted, so it has replaced nothing
+  bool is_named_late = false;   ///< a removal was applied after a merge had left it out
+  bool is_needed = true;        ///< a reader that misses it must be told
 
   /// Returns whether it had been removed when this entry was applied.
   [[nodiscard]] bool is_gone(raft::Index as_of) const { return removed_by && *removed_by <= as_of; }

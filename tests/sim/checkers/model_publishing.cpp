@@ -12,6 +12,15 @@ namespace {
   return {std::string(topic_in(broker::destination(event))), std::string(event.source), std::string(event.id)};
 }
 
+/// No event of the workloads has headers that count below Level::whole_usage.
+[[nodiscard]] std::uint64_t metadata_of(const wire::EventView& event) {
+  std::uint64_t bytes = event.source.size() + event.id.size() + event.key.size() + event.content_type.size();
+  for (const auto& [name, value] : event.headers) {
+    bytes += name == "$created" || name.starts_with("$:weir-") ? 0 : name.size() + value.size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void Model::apply(const wire::PublishView& entry) {
@@ -170,7 +179,9 @@ std::uint64_t Model::store(const wire::EventView& event) {
                      .is_record = has_header_named(event, "$created"),
                      .has_empty_key = has_header_named(event, "$empty-key"),
                      .has_ttl = ttl_of(event) != 0,
-                     .subject = subject_of(event)});
+                     .subject = subject_of(event),
+                     .metadata = level_ >= wire::Level::whole_usage ? metadata_of(event) : 0,
+                     .is_under_quota = has_quota_});
   if (broker::replayed_group(event.topic)) { note_copy(std::stoull(std::string(event.id))); }
   if (event.topic.starts_with("k/") || event.topic == kEndingKeysTopic) {
     keys_[{std::string(topic_in(event.topic)), events_.back().key}].push_back(position);

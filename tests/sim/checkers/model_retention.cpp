@@ -174,6 +174,7 @@ void Model::apply(const wire::TopicEntry& entry) {
       withdraw(change);
     } else if (change.is_of_pattern()) {
       if (change.topic.starts_with(kEndingPrefix)) { default_expire_ms_ = change.settings.expire_ms.value_or(0); }
+      has_quota_ = has_quota_ || change.quota.has_value();
     } else if (change.action == wire::TopicAction::erase_key) {
       if (is_closed(change.topic)) { topics_.at(change.topic).erased_keys.insert(change.key); }
     } else if (!meets_condition(change)) {

@@ -6,10 +6,15 @@ namespace weir::broker {
 
 std::uint64_t UsageRecount::size_of(const storage::packs::Event& event, const RuleCopy::Named& topic) {
   if (!topic.usage || event.offset >= topic.usage->end) { return 0; }
+  if (event.offset >= topic.usage->metadata_end) { return event.body.size(); }
   values::HeaderSize headers;
-  std::string_view rest = event.headers.size() > values::HeaderSize::kFreeBytes ? event.headers : std::string_view();
+  std::string_view rest = event.headers;
   while (const auto header = storage::packs::take_header(rest)) { headers.add(header->first, header->second); }
-  return event.body.size() + headers.counted();
+  const MetadataSize size{
+      .fields = event.source.size() + event.id.size() + event.key.size() + event.content_type.size(),
+      .headers = headers.counted()};
+  const bool is_whole = event.position > topic.usage->whole_after;
+  return event.body.size() + size.counted(is_whole ? wire::Level::whole_usage : wire::Level::kept_usage);
 }
 
 void UsageRecount::found(TopicId topic, std::uint64_t bytes) {

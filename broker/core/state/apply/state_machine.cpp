@@ -305,6 +305,12 @@ void StateMachine::raise_level(wire::Level level) {
   }
   if (level_since(wire::Level::exact_floors) == applied_index_) { erase_earlier_keys(scope()); }
   if (level_since(wire::Level::selected_removals) == applied_index_) { tables_.ids.begin_concealing(); }
+  if (level_since(wire::Level::whole_usage) == applied_index_) {
+    tables_.header_sizes.count_whole_after(last_position());
+  }
+  if (level_since(wire::Level::gaps_by_parent) == applied_index_) {
+    tables_.forgotten_parents.add_unknown({.to = tables_.topics.forgotten().to(), .at = applied_index_});
+  }
   if (erased_all) { return; }
   // What was removed before there were packs may still be on the disks.
   if (tables_.topics.some_removed_to() != Position{} || tables_.topics.live_count() < tables_.topics.size()) {

@@ -16,18 +16,13 @@ constexpr std::size_t kRestBytes = 4096;
   return std::unexpected("the saved state cannot be used: " + why);
 }
 
-/// A cluster that holds level 8 can go back to a release that knows no later version.
-[[nodiscard]] std::uint16_t state_version_at(wire::Level level) {
-  return level >= wire::Level::saved_state_13 ? kVersionOfLevel9 : kVersionOfLevel8;
-}
-
 }  // namespace
 
 std::string StateMachine::save() const {
   ImageWriter image;
   save_head(image);
   save_tables(tables_, *built_, image);
-  return image.finish(kStateMagic, state_version_at(level()));
+  return image.finish(kStateMagic, saved_version(tables_));
 }
 
 void StateMachine::begin_saving(std::string before) {
@@ -40,11 +35,11 @@ void StateMachine::begin_saving(std::string before) {
 
 std::optional<std::string> StateMachine::go_on_saving(std::size_t looks) {
   if (!saving_->tables.go_on(tables_, looks, saving_->image)) {
-    saving_->image.update_checksum(kStateMagic, state_version_at(level()));
+    saving_->image.update_checksum(kStateMagic, saved_version(tables_));
     return std::nullopt;
   }
   Saving saving = *std::exchange(saving_, std::nullopt);
-  return saving.image.finish(kStateMagic, state_version_at(level()));
+  return saving.image.finish(kStateMagic, saved_version(tables_));
 }
 
 void StateMachine::save_head(ImageWriter& image) const {

@@ -17,7 +17,8 @@ struct EndingTopic {
   Tables& tables;
   TopicId id;
   std::string name;
-  Position last;  ///< it has no event behind this, and no delayed one
+  Position last;            ///< it has no event behind this, and no delayed one
+  ForgottenLoss loss = {};  ///< of one that is forgotten, and so has no row any more
 
   [[nodiscard]] bool has_level(wire::Level level) const { return scope.state.level() >= level; }
 };
@@ -119,6 +120,16 @@ void record_end_of_topic(const EndingTopic& topic) {
       {.kind = has_expired ? Retraction::Kind::expired_topic : Retraction::Kind::deleted_topic, .topic = topic.name});
 }
 constexpr Lifecycle kRetractionsLifecycle = goes_with_topic(record_end_of_topic);
+
+void record_parents(const EndingTopic& topic) {
+  if (topic.has_level(wire::Level::gaps_by_parent)) { topic.tables.forgotten_parents.add(topic.name, topic.loss); }
+}
+constexpr Lifecycle kForgottenParentsLifecycle{.keeps_alive = keeps_no_topic,
+                                               .at_closing = rows_stay,
+                                               .at_expiry = rows_stay,
+                                               .at_removal = rows_stay,
+                                               .at_forgetting = record_parents,
+                                               .at_erasure = has_nothing_to_erase};
 
 // --- groups
 
@@ -283,8 +294,8 @@ void end_topics(const EntryScope& scope, const wire::RetainEntry& entry) {
   for (const std::uint32_t number : entry.forgotten) {
     const TopicId id{number};
     if (const Topic topic = topics[id]; !topic.may_be_forgotten() || topic.remembered_from_ms() > time_ms) { continue; }
-    const EndingTopic forgotten = ending(scope, id, {});
-    topics.forget(id);
+    EndingTopic forgotten = ending(scope, id, {});
+    forgotten.loss = topics.forget(id);
     for (const Lifecycle* const table : kLifecycles) { table->at_forgetting(forgotten); }
   }
   for (const std::uint32_t number : entry.expired) {

@@ -70,11 +70,14 @@ void LossSearch::look_at_forgotten(const Pattern& pattern) {
   const Topics& topics = state_.topics();
   if (topics.forgotten().to() <= after_) { return; }
   const auto named = pattern.is_topic() ? topics.find(pattern.text()) : std::nullopt;
+  ForgottenLoss most{.to = Position{kNumberLimit}, .at = raft::Index{kNumberLimit}};
+  if (state_.level() >= wire::Level::gaps_by_parent) { most = state_.tables().forgotten_parents.loss_of(pattern); }
   for (const auto& [text, row] : topics.forgotten().rows()) {
     const Position to = named ? std::min(row.to, topics[*named].created_after) : row.to;
     const raft::Index at = named ? std::min(row.at, topics[*named].created_at) : row.at;
-    if (to > std::max(after_, forgotten_to_) && at > known_.as_of && row.pattern.overlaps(pattern)) {
-      forgotten_to_ = to;
+    if (std::min(to, most.to) > std::max(after_, forgotten_to_) && std::min(at, most.at) > known_.as_of &&
+        row.pattern.overlaps(pattern)) {
+      forgotten_to_ = std::min(to, most.to);
       pattern_ = text;
     }
   }

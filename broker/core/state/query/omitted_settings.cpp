@@ -121,6 +121,7 @@ std::optional<wire::Refused> check_omissions(const wire::TopicChange& asked, con
                                              const std::optional<TopicInfo>& topic) {
   std::string names;
   const Defaults::Row* const pattern = defaults.find(asked.topic);
+  if (pattern != nullptr && pattern->is_plan()) { return std::nullopt; }  // it has no setting to lose
   if (pattern != nullptr && topic) {
     const auto matches = [&topic](const Defaults::Row& row) { return row.pattern.matches(topic->name); };
     const auto closer = static_cast<std::size_t>(std::count_if(defaults.rows().data(), pattern, matches));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/core/names/internal_topics.hpp"
+#include "broker/core/state/query/topic_usage.hpp"
 #include "values/partition_name.hpp"
 
 namespace weir::broker {
@@ -43,6 +44,25 @@ constexpr std::uint64_t kLeapLooksPerAge = 16;
   return limits_of(broker, state.topics().defaults().effective(topic.name, topic.own_settings(), configs));
 }
 
+/// Limits at which the topic counts about `limits.bytes` against a quota. Floors know only payloads and offsets, so
+/// this scales the one that says more about the size.
+[[nodiscard]] RetentionLimits with_metadata(const StateView& state, TopicId id, RetentionLimits limits) {
+  const std::uint64_t usage = kept_usage(state, id);
+  if (limits.bytes == 0 || usage <= limits.bytes) { return limits; }
+  const double share = static_cast<double>(limits.bytes) / static_cast<double>(usage);
+  const auto lower = [share](std::uint64_t& limit, std::uint64_t now) {
+    const auto scaled = std::max<std::uint64_t>(static_cast<std::uint64_t>(share * static_cast<double>(now)), 1);
+    limit = limit == 0 ? scaled : std::min(limit, scaled);
+  };
+  const Topic topic = state.topics()[id];
+  if (topic.bytes >= state.tables().header_sizes.bytes_of(id)) {
+    lower(limits.bytes, topic.bytes);
+  } else {
+    lower(limits.count, state.events().next_offset(id) - topic.first_offset);
+  }
+  return limits;
+}
+
 }  // namespace
 
 void RetentionWatch::begin_anew() {
@@ -68,6 +88,11 @@ void RetentionWatch::clear() {
 
 void RetentionWatch::changed(TopicId topic) {
   if (!std::exchange(known(topic).queued, true)) { queue_.push_back(topic); }
+}
+
+void RetentionWatch::trim(TopicId topic) {
+  known(topic).trimmed_from = state_.topics()[topic].first_offset;
+  changed(topic);
 }
 
 void RetentionWatch::changed_under(std::string_view prefix) {
@@ -116,7 +141,11 @@ void RetentionWatch::keep_envelopes_from(std::string_view topic, Offset offset) 
 /// A short retention of the letters must not take it from its group either.
 RetentionLimits RetentionWatch::limits_for(TopicId topic) const {
   const Topics& topics = state_.topics();
-  if (!is_internal(topics[topic].name)) { return retention_of(state_, topics[topic], limits_); }
+  if (!is_internal(topics[topic].name)) {
+    const RetentionLimits own = retention_of(state_, topics[topic], limits_);
+    const bool is_trimmed = known_[topic] && known_[topic]->trimmed_from == topics[topic].first_offset;
+    return is_trimmed ? with_metadata(state_, topic, own) : own;
+  }
   const auto name = replayed_group(topics[topic].name);
   if (!name) { return {}; }
   const Group* const group = state_.groups().find(*name);

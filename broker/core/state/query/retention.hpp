@@ -67,6 +67,8 @@ class RetentionWatch {
   void changed(TopicId topic);
   /// The same for all topics whose names begin so.
   void changed_under(std::string_view prefix);
+  /// A quota of this topic is full. Until its floor rises, its limit of bytes counts what the quota counts.
+  void trim(TopicId topic);
   /// The envelopes below this offset may go. `topic` is one of kEnvelopeTopics.
   void keep_envelopes_from(std::string_view topic, Offset offset);
   /// Events may be younger than log time says, by these. If one has gone, all topics are looked at again.
@@ -108,6 +110,7 @@ class RetentionWatch {
     /// What a pack has said: the event at this offset has this log time; 0 = nothing.
     Offset oldest;
     std::uint64_t oldest_ms = 0;
+    std::optional<Offset> trimmed_from;  ///< its floor at the last trim()
   };
   static constexpr std::uint64_t kNever = ~std::uint64_t{0};
 

@@ -6,9 +6,9 @@
 //
 //     0 checksum u64    8 "WSTM" or "WSTD"    12 version u16    14 zero u16
 //
-// WSTM holds the small tables, whole. Version 12 is written at feature level 8, and 13 at level 9. Releases have
+// WSTM holds the small tables, whole. Version 13 is written at feature level 9, and 14 at level 10. Releases have
 // written version 5 at level 1, version 6 from level 2 on, 7 with a token, 8 with what came with level 4, and versions
-// 9 to 11 at levels 5 to 7. Each is told here by what it adds, and old_formats/ reads what has changed since.
+// 9 to 12 at levels 5 to 8. Each is told here by what it adds, and old_formats/ reads what has changed since.
 //
 //     16 applied index u64      24 log time u64, ms         32 last position u64
 //     40 first index u64: nothing before it is retained   48 claims before u64 (wire::RetainEntry)
@@ -113,6 +113,9 @@
 // ReplacedIds is topic, hash, content and due time in six u64, and 16 bytes of its name. In a delayed event, bit 30 of
 // the payload's size says that it is due at a time of day.
 //
+// Version 14 adds the section of ForgottenParents, and one that is HeaderSizes::whole_after, u64. It may have more than
+// 256 patterns with defaults.
+//
 // A reader refuses later versions and left-over bytes.
 #pragma once
 
@@ -142,7 +145,8 @@ inline constexpr std::uint16_t kVersionOfLevel6 = 10;
 inline constexpr std::uint16_t kVersionOfLevel7 = 11;
 inline constexpr std::uint16_t kVersionOfLevel8 = 12;
 inline constexpr std::uint16_t kVersionOfLevel9 = 13;
-inline constexpr std::uint16_t kStateVersion = kVersionOfLevel9;
+inline constexpr std::uint16_t kVersionOfLevel10 = 14;
+inline constexpr std::uint16_t kStateVersion = kVersionOfLevel10;
 inline constexpr std::uint16_t kDeltaVersion = 5;
 
 /// The size of what both kinds begin with.

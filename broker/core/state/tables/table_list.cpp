@@ -183,7 +183,9 @@ constexpr Section kBuiltSection{
 /// The topics' earlier rules, and the defaults of patterns.
 constexpr Section kRulesSection{
     .since = kVersionWithPacks,
-    .save = [](const Tables& tables, const BuiltHistory&, ImageWriter& image) { tables.topics.save_rules(image); },
+    .save = [](const Tables& tables, const BuiltHistory&,
+               ImageWriter& image) { save_at_once(tables.topics.begin_saving_rules(), image); },
+    .begin_saving = [](Tables& tables, const BuiltHistory&) { return part_of(tables.topics.begin_saving_rules()); },
     .restore = [](ImageReader& image, const RestoreTarget& to) { return to.tables.topics.restore_rules(image); }};
 
 constexpr Section kUploadBoundSection{.since = kVersionOfLevel6,
@@ -230,6 +232,17 @@ constexpr Section kAgedSection{.since = kVersionOfLevel9,
                                      }
                                    }};
 
+/// It follows from the entry that raised the level, so it has no digest.
+constexpr Section kWholeUsageSection{
+    .since = kVersionOfLevel10,
+    .save = [](const Tables& tables, const BuiltHistory&,
+               ImageWriter& image) { image.number(tables.header_sizes.whole_after().value); },
+    .restore =
+        [](ImageReader& image, const RestoreTarget& to) {
+          to.tables.header_sizes.count_whole_after(Position{image.u64()});
+          return true;
+        }};
+
 // --- the list
 
 constexpr std::array kSections{
@@ -251,16 +264,15 @@ constexpr auto kSectionsByTag = [] {
   return static_cast<std::uint16_t>(1 + (&section - kSections.data()));
 }
 
-/// A release that knows only level 8 refuses later sections.
-[[nodiscard]] bool is_saved(const Section& section, const Tables& tables) {
-  return section.since < kVersionOfLevel9 || tables.levels.level() >= wire::Level::saved_state_13;
-}
-
 }  // namespace
+
+std::uint16_t saved_version(const Tables& tables) {
+  return tables.levels.level() >= wire::Level::saved_state_14 ? kVersionOfLevel10 : kVersionOfLevel9;
+}
 
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image) {
   for (const Section& section : kSections) {
-    if (!is_saved(section, tables)) { continue; }
+    if (section.since > saved_version(tables)) { continue; }
     image.number(place_of(section));
     section.save(tables, built, image);
   }
@@ -268,7 +280,7 @@ void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& i
 
 TablesSaving::TablesSaving(Tables& tables, const BuiltHistory& built) {
   for (const Section& section : kSections) {
-    if (!is_saved(section, tables)) { continue; }
+    if (section.since > saved_version(tables)) { continue; }
     parts_.push_back({.go_on = [place = place_of(section)](Tables&, std::size_t&, ImageWriter& image) {
       image.number(place);
       return true;

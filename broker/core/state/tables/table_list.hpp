@@ -13,6 +13,10 @@
 
 namespace weir::broker {
 
+/// The version that the tables are saved in. A cluster that holds level 9 can go back to a release that knows only
+/// that.
+[[nodiscard]] std::uint16_t saved_version(const Tables& tables);
+
 /// Saves at once.
 void save_tables(const Tables& tables, const BuiltHistory& built, ImageWriter& image);
 

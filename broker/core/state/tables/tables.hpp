@@ -15,6 +15,7 @@
 #include "broker/core/state/tables/schedule/retained_delays.hpp"
 #include "broker/core/state/tables/schedule/schedule.hpp"
 #include "broker/core/state/tables/tokens.hpp"
+#include "broker/core/state/tables/topics/forgotten_parents.hpp"
 #include "broker/core/state/tables/topics/header_sizes.hpp"
 #include "broker/core/state/tables/topics/key_deletes.hpp"
 #include "broker/core/state/tables/topics/last_holes.hpp"

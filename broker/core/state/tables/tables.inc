@@ -46,3 +46,6 @@ WEIR_TABLE(Retractions, retractions, table<&Tables::retractions>(kVersionOfLevel
 WEIR_TABLE(DroppedRetractions, dropped_retractions, table<&Tables::dropped_retractions>(kVersionOfLevel9, 71),
            kUnaffected)
 WEIR_TABLE(LetterTopics, letter_topics, table<&Tables::letter_topics>(kVersionOfLevel9, 61), kLetterTopicsLifecycle)
+WEIR_SECTION(kWholeUsageSection)
+WEIR_TABLE(ForgottenParents, forgotten_parents, table<&Tables::forgotten_parents>(kVersionOfLevel10, 80),
+           kForgottenParentsLifecycle)

@@ -8,7 +8,6 @@
 #include "broker/core/state/query/partitioning.hpp"
 #include "raft/check.hpp"
 #include "values/partition_name.hpp"
-#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 
@@ -116,9 +115,7 @@ void EntryStore::store_event(const PublishPlan& plan, std::uint32_t ordinal) {
   if (is_envelope(ordinal) && plan.request.takes.empty()) { schedule_event(plan, ordinal); }
   if (part.has_envelopes) { return; }
   ++applied_.stored;
-  if (part.counts_headers) {
-    tables_.header_sizes.add(part.topic, results_[ordinal].offset, events_.counted_header_size(ordinal));
-  }
+  if (part.counts_metadata) { count_metadata(part, ordinal); }
   if (has_marks_ || part.has_timers) { follow_marks(plan, ordinal); }
   if (may_be_partitioned_ && events_.body_size(ordinal) == 0) { note_delete(ordinal); }
   if (!part.remembers_ids || events_.id(ordinal).empty()) { return; }
@@ -137,8 +134,7 @@ void EntryStore::begin_part(std::uint32_t ordinal) {
   part.remembers_forever = topics_[part.topic].settings.dedup_ms.kind == wire::Setting::Kind::forever;
   part.has_envelopes = has_envelopes(name);
   part.has_timers = !tables_.key_timers.empty() && tables_.key_timers.has_any_of(whole_topic_of(ordinal));
-  part.counts_headers = topics_.defaults().has_quotas() && state_.level() >= wire::Level::kept_usage &&
-                        events_.columns().header_count() > 0 && topics_.defaults().limits_bytes_of(name);
+  part.counts_metadata = topics_.defaults().has_quotas() && topics_.defaults().limits_bytes_of(name);
 }
 
 /// A topic is not closed before the last step, so that no reader finds it closed without its last event.
@@ -163,6 +159,12 @@ void EntryStore::end_request() {
 bool EntryStore::finish(Budget& budget) {
   constexpr std::size_t kTopicsPerUnit = 8;
   const std::size_t cost = parts_.size() / kTopicsPerUnit;
+  for (; recorded_parts_ < parts_.size(); ++recorded_parts_) {
+    Part& part = parts_[recorded_parts_];
+    if (part.metadata == 0) { continue; }
+    if (!budget.spend()) { return false; }
+    record_metadata(part, part.count);
+  }
   if (finishing_ == Finishing::make_row) {
     if (!budget.spend(cost)) { return false; }
     row_ = make_row();

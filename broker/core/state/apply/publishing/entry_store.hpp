@@ -62,7 +62,9 @@ class EntryStore {
     bool remembers_forever = false;
     bool has_envelopes = false;
     bool has_timers = false;  ///< its topic had keys with a time to live at its first event
-    bool counts_headers = false;
+    bool counts_metadata = false;
+    std::uint32_t recorded = 0;  ///< how many of its events HeaderSizes has
+    std::uint32_t metadata = 0;  ///< what the others count
   };
   /// What waits for end_request().
   struct Deferred {
@@ -91,6 +93,10 @@ class EntryStore {
   void schedule_event(const PublishPlan& plan, std::uint32_t ordinal);
   void follow_marks(const PublishPlan& plan, std::uint32_t ordinal);
   void note_delete(std::uint32_t ordinal);
+  /// Requires the latest event of its part.
+  void count_metadata(Part& part, std::uint32_t ordinal);
+  /// Gives HeaderSizes what the part's first `count` events have not yet given it.
+  void record_metadata(Part& part, std::uint32_t count);
   void remember_forever(const PublishPlan& plan, std::uint32_t ordinal);
   /// The result of a staged batch becomes what its first record is expected to get.
   void remember_batch(const PublishPlan& plan, wire::Published& published);
@@ -125,6 +131,7 @@ class EntryStore {
   std::uint32_t stored_ = 0;
   Cursor cursor_;
   Deferred deferred_;
+  std::size_t recorded_parts_ = 0;  ///< finish() has recorded the metadata of so many
   Finishing finishing_ = Finishing::make_row;
   EntryRow row_;
 };

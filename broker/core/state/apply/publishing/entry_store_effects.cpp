@@ -7,6 +7,7 @@
 #include "broker/core/state/apply/replaced_ids.hpp"
 #include "broker/core/state/query/lost_deletes.hpp"
 #include "broker/core/state/query/same_content.hpp"
+#include "broker/core/state/query/topic_usage.hpp"
 #include "broker/core/state/tables/ids/concealed_id.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "raft/check.hpp"
@@ -20,12 +21,27 @@ TopicId EntryStore::whole_topic_of(std::uint32_t ordinal) const {
   return part.partition == 0 ? part.topic : topics_.find(destination(events_, ordinal)).value();
 }
 
+// --- quotas
+
+/// A change of the table costs more than storing an event. So from Level::whole_usage on, events share one.
+void EntryStore::count_metadata(Part& part, std::uint32_t ordinal) {
+  const auto bytes = static_cast<std::uint32_t>(counted_metadata(events_, ordinal, state_.level()));
+  if (part.metadata == 0 || part.metadata + bytes > kSmallRangeBytes) { record_metadata(part, part.count - 1); }
+  part.metadata += bytes;
+  if (state_.level() < wire::Level::whole_usage) { record_metadata(part, part.count); }
+}
+
+void EntryStore::record_metadata(Part& part, std::uint32_t count) {
+  const Offset first = part.first_offset + std::exchange(part.recorded, count);
+  if (part.metadata == 0) { return; }
+  tables_.header_sizes.add(part.topic, first,
+                           {.last = part.first_offset + (count - 1), .bytes = std::exchange(part.metadata, 0)});
+}
+
 // --- delayed events
 
 std::uint32_t EntryStore::delayed_bytes(std::uint32_t ordinal) const {
-  const bool counts_headers = state_.level() >= wire::Level::kept_usage;
-  return static_cast<std::uint32_t>(events_.body_size(ordinal) +
-                                    (counts_headers ? events_.counted_header_size(ordinal) : 0));
+  return static_cast<std::uint32_t>(events_.body_size(ordinal) + counted_metadata(events_, ordinal, state_.level()));
 }
 
 void EntryStore::schedule_event(const PublishPlan& plan, std::uint32_t ordinal) {

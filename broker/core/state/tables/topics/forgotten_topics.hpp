@@ -43,7 +43,7 @@ class ForgottenTopics {
 
  private:
   /// Reads of old events look at all rows. Beyond this, `**` takes the topics of further patterns.
-  static constexpr std::size_t kRowsMax = 2 * kDefaultsMax;
+  static constexpr std::size_t kRowsMax = 2 * wire::kDefaultsMax;
   /// Up to so many rows, a topic with an `expire` of its own gets a row for its name, and then one for its siblings.
   static constexpr std::size_t kRowsWithNames = 128;
   static constexpr std::size_t kRowsWithSiblings = 256;

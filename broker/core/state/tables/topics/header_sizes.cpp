@@ -1,5 +1,6 @@
 #include "broker/core/state/tables/topics/header_sizes.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 #include "broker/core/state/saving/schema_row.hpp"
@@ -42,6 +43,13 @@ std::uint64_t HeaderSizes::bytes_of(TopicId partition) const {
   return total == index().bytes.end() ? 0 : total->second;
 }
 
+Offset HeaderSizes::boundary_at(TopicId partition, Offset offset) const {
+  const auto next = rows().lower_bound(HeaderRange::Key(partition, offset));
+  if (next == rows().begin()) { return offset; }
+  const auto& [key, range] = *std::prev(next);
+  return key.first == partition && range.last >= offset ? key.second : offset;
+}
+
 std::uint64_t HeaderSizes::bytes_before(TopicId partition, Offset offset) const {
   std::uint64_t bytes = 0;
   const auto end = rows().lower_bound(HeaderRange::Key(partition, offset));
@@ -51,17 +59,17 @@ std::uint64_t HeaderSizes::bytes_before(TopicId partition, Offset offset) const 
   return bytes;
 }
 
-void HeaderSizes::add(TopicId partition, Offset offset, std::uint64_t bytes) {
-  if (bytes == 0) { return; }
-  HeaderRange::Key key(partition, offset);
+void HeaderSizes::add(TopicId partition, Offset first, HeaderRange added) {
+  if (added.bytes == 0) { return; }
+  HeaderRange::Key key(partition, first);
   if (const std::uint64_t total = bytes_of(partition); total != 0) {
     const auto& [latest, range] = *std::prev(rows().lower_bound(key));
-    if (range.bytes + bytes <= total / kRangesPerPartition) {
+    if (range.bytes + added.bytes <= std::max(total / kRangesPerPartition, counts_whole() ? kSmallRangeBytes : 0)) {
       key = latest;
-      bytes += range.bytes;
+      added.bytes += range.bytes;
     }
   }
-  put(key, {.last = offset, .bytes = bytes});
+  put(key, added);
 }
 
 void HeaderSizes::drop_before(TopicId partition, Offset floor) {
@@ -69,6 +77,12 @@ void HeaderSizes::drop_before(TopicId partition, Offset floor) {
   while (row != rows().end() && row->first.first == partition && row->second.last < floor) {
     erase(HeaderRange::Key((row++)->first));
   }
+  if (!counts_whole() || row == rows().end() || row->first.first != partition || row->first.second >= floor) { return; }
+  const auto [key, range] = *row;
+  if (range.bytes > kSmallRangeBytes) { return; }
+  const std::uint64_t gone = range.bytes * (floor - key.second) / (range.last.next() - key.second);
+  erase(key);
+  put({partition, floor}, {.last = range.last, .bytes = range.bytes - gone});
 }
 
 }  // namespace weir::broker

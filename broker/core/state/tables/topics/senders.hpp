@@ -40,7 +40,7 @@ class Senders {
  public:
   /// Never null. Replaced, not changed, by each change.
   [[nodiscard]] const std::shared_ptr<const SenderTable>& table() const;
-  [[nodiscard]] bool empty() const { return own_.topics.empty() && own_.defaults.rows().empty(); }
+  [[nodiscard]] bool empty() const { return own_.topics.empty() && own_.defaults.empty(); }
   /// Covers the whole table; 0 while it is empty.
   [[nodiscard]] std::uint64_t digest() const { return totals_.digest(); }
 

@@ -152,7 +152,7 @@ TopicId Topics::find_or_create(std::string_view name, raft::Index index) {
     return *known;
   }
   const TopicId created = create(name, index);
-  if (!defaults_.rows().empty() || values::is_later_partition(name)) {
+  if (!defaults_.empty() || values::is_later_partition(name)) {
     amend(created, values::is_later_partition(name) ? settings() : wire::TopicSettings{}, Presence::live,
           {.index = index});
   }
@@ -169,7 +169,7 @@ wire::Outcome Topics::change(const wire::TopicChange& asked, When when) {
   if (asked.is_of_pattern()) {
     const std::string prefix = asked.topic.substr(0, asked.topic.find('*'));
     const std::uint64_t before = defaults_.digest();
-    wire::Outcome outcome = defaults_.change(asked);
+    wire::Outcome outcome = defaults_.change(asked, level_);
     if (defaults_.digest() != before) { unfollowed_.push_back({.prefix = prefix, .next = prefix}); }
     return outcome;
   }

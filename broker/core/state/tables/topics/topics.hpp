@@ -17,6 +17,7 @@
 #include "broker/core/state/saving/state_image.hpp"
 #include "broker/core/state/tables/topics/defaults.hpp"
 #include "broker/core/state/tables/topics/event_index.hpp"
+#include "broker/core/state/tables/topics/forgotten_parents.hpp"
 #include "broker/core/state/tables/topics/forgotten_topics.hpp"
 #include "broker/core/state/tables/topics/topic_rows.hpp"
 #include "broker/core/state/tables/topics/topic_rules.hpp"
@@ -95,7 +96,7 @@ class Topics {
   /// The topic, if it remembers ids forever.
   [[nodiscard]] std::optional<TopicId> find_forever(std::string_view name) const;
   /// False = all topics have the default window.
-  [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.rows().empty(); }
+  [[nodiscard]] bool has_dedup_settings() const { return counts_.dedup_set != 0 || !defaults_.empty(); }
 
   /// Whether retention has removed events whose ids, or keys of batches, may still count.
   [[nodiscard]] bool has_outlived_ids() const { return counts_.outlived != 0; }
@@ -186,8 +187,8 @@ class Topics {
   void close(TopicId topic);
   /// Requires a live topic.
   void expire(TopicId topic, When when) { static_cast<void>(remove(topic, Presence::expired, when)); }
-  /// Requires Topic::may_be_forgotten.
-  void forget(TopicId topic);
+  /// Requires Topic::may_be_forgotten. Returns what its readers have lost.
+  ForgottenLoss forget(TopicId topic);
   /// This entry claims an id of that name without a lease.
   void note_claim(std::string_view name, raft::Index index);
   /// Raises Topic::Dedup::delays_from_ms.
@@ -248,7 +249,7 @@ class Topics {
   /// Requires that the rows are whole (EventIndex::is_whole).
   void finish_restore();
   /// The defaults, and the rules as of earlier entries. They are saved behind the packs.
-  void save_rules(ImageWriter& image) const;
+  [[nodiscard]] RowSaving begin_saving_rules() const;
   [[nodiscard]] bool restore_rules(ImageReader& image);
 
   /// Why change() would refuse these partitions, or this expiry, under these defaults.

@@ -134,17 +134,18 @@ void Topics::note_use(TopicId id) {
   if (topic.removed) { rows_.shrink(id); }
 }
 
-void Topics::forget(TopicId id) {
+ForgottenLoss Topics::forget(TopicId id) {
   before_new_rule(id);
   const Topic topic = rows_[id];
   history_.forget(id, topic.name);
-  forgotten_.add(forgotten_.pattern_for(topic.name, defaults_, level_), topic.removed_to,
-                 std::max(topic.dates.removed_at, topic.dates.tombstones_at));
+  const ForgottenLoss loss{.to = topic.removed_to, .at = std::max(topic.dates.removed_at, topic.dates.tombstones_at)};
+  forgotten_.add(forgotten_.pattern_for(topic.name, defaults_, level_), loss.to, loss.at);
   unlist_end(id, topic);
   unlist_losses(id);
   count_settings(topic, ~std::uint64_t{0});
   events_.forget(id);
   rows_.erase(id);
+  return loss;
 }
 
 void Topics::unlist_end(TopicId id, const Topic& topic) {
@@ -165,8 +166,7 @@ wire::Setting Topics::dedup(std::string_view name) const {
 }
 
 wire::Setting Topics::dedup_of_new(std::string_view name) const {
-  return defaults_.rows().empty() || find_live(name) ? dedup(name)
-                                                     : defaults_.in_force(name, wire::TopicSettings{}).dedup_ms;
+  return defaults_.empty() || find_live(name) ? dedup(name) : defaults_.in_force(name, wire::TopicSettings{}).dedup_ms;
 }
 
 std::optional<TopicId> Topics::find_forever(std::string_view name) const {

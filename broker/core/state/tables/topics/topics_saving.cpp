@@ -17,9 +17,13 @@ constexpr std::size_t kTopicRecordMax = 400;
 
 }  // namespace
 
-void Topics::save_rules(ImageWriter& image) const {
-  history_.save(image);
-  defaults_.save(image);
+RowSaving Topics::begin_saving_rules() const {
+  ImageWriter history;
+  history_.save(history);
+  RowSaving saving;
+  saving.add(history);
+  defaults_.begin_saving(saving);
+  return saving;
 }
 
 bool Topics::restore_rules(ImageReader& image) {
