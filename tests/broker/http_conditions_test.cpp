@@ -79,6 +79,7 @@ TEST_F(HttpConditions, NoRouteChangesAnythingIfAConditionDoesNotHold) {
 }
 
 TEST_F(HttpConditions, TheTableSaysWhatEachRouteTakes) {
+  add_event();  // a key is deleted only in a topic that exists
   for (const Route& route : all_routes()) {
     const std::string line = change_by(route);
     if (line.empty()) { continue; }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/event_json.hpp"
@@ -10,7 +11,9 @@
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
+#include "broker/service/access/self_publish.hpp"
 #include "broker/service/read/subscription.hpp"
+#include "broker/service/session/barrier.hpp"
 #include "broker/service/session/event_removal.hpp"
 
 namespace weir::broker::http {
@@ -105,21 +108,45 @@ Answer erase_key(std::shared_ptr<Connection> connection, std::string topic, std:
   co_return json_response(json + '\n');
 }
 
+/// A tombstone would create a mistyped topic, and store there the key that somebody wants to be rid of. An invalid name
+/// is left to the publish.
+boost::asio::awaitable<Decision> require_topic_of_key(std::shared_ptr<NetThread> thread, std::string topic,
+                                                      std::uint32_t timeout_ms) {
+  auto known = co_await thread->gateway().call(&Node::topic, topic);
+  if (known || !check_topic(topic)) { co_return Decision{}; }
+  const Decision passed = co_await pass_barrier(thread, timeout_ms);
+  if (!passed) { co_return passed; }
+  known = co_await thread->gateway().call(&Node::topic, topic);
+  if (known) { co_return Decision{}; }
+  co_return std::unexpected(not_found("topic '" + topic + "' not found"));
+}
+
+/// What the publish would say of a key that is not the caller's own, whether or not the topic exists.
+Decision authorize_own_key(const Caller& caller, const std::string& topic, EventInput tombstone) {
+  if (!publishes_as_self(caller, topic)) { return {}; }
+  tombstone.content_type = wire::kTombstoneType;
+  if (tombstone.source.empty()) { tombstone.source = caller->own_source; }
+  return authorize_as_self(*caller, tombstone.view());
+}
+
 Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout", "last"});
   if (!query) { co_return to_response(bad_request(query.error())); }
+  const HttpLimits& limits = connection->thread().limits();
+  const std::uint32_t timeout_ms = timeout_in(request->query, limits.publish_timeout_ms);
+  const auto shared = shared_fields(*request, *query, limits);
+  const Decision allowed = shared ? authorize_own_key(connection->session()->caller(), topic, *shared) : Decision{};
+  if (!allowed) { co_return to_response(allowed.error()); }
+  const Decision found = co_await require_topic_of_key(connection->thread_ptr(), topic, timeout_ms);
+  if (!found) { co_return to_response(found.error()); }
   auto tombstone = std::make_shared<Request>(*request);
   std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
   tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});
   Response response = co_await kPublishOperation.handle(connection, std::move(tombstone), topic);
   const bool is_conditional = query->get("expect") || request->field("weir-expect") || request->field("if-match") ||
                               request->field("if-none-match");
-  if (response.status != 409 || is_conditional) { co_return response; }
-  const HttpLimits& limits = connection->thread().limits();
-  const auto shared = shared_fields(*request, *query, limits);
-  if (!shared) { co_return response; }
+  if (response.status != 409 || is_conditional || !shared) { co_return response; }
   std::string key(shared->key);
-  const std::uint32_t timeout_ms = timeout_in(request->query, limits.publish_timeout_ms);
   response =
       co_await erase_key(std::move(connection), std::move(topic), std::move(key), timeout_ms, std::move(response));
   co_return response;
@@ -142,7 +169,7 @@ constexpr Operation kKeyDeleteOperation{
     .handle = key_delete_route,
     .description = R"json({
   "summary": "Delete a key",
-  "description": "Publishes a tombstone. The key of a closed topic is erased without one, which needs `topic:` and a key that is not empty.",
+  "description": "Publishes a tombstone, but creates no topic. The key of a closed topic is erased without one, which needs `topic:` and a key that is not empty.",
   "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout", "last"],
   "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {

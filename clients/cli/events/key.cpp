@@ -75,7 +75,7 @@ void add_keys(CLI::App& parent, Invocation& invocation, KeyOptions& options) {
   add_shared_options(*rm, invocation);
   rm->footer(
       "The earlier events of the key stay, unless the topic has the setting compact. Then they go in the\n"
-      "background, or at once with 'weir purge'.");
+      "background, or at once with 'weir purge'. The exit code is 1 if there is no such topic.");
   rm->callback([&] { invocation.exit_code = run_key_rm(options, invocation); });
 }
 

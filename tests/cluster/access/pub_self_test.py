@@ -69,6 +69,7 @@ class PublishingAsOneself(unittest.TestCase):
                 self.assertEqual(outcomes, [403, 403, "ok"], (name, topic))
 
     def test_only_own_keys_can_be_deleted(self):
+        self.assertEqual(self.admin.request("PUT", "/v1/topics/room/keys").status, 201)
         for query, status in {"?key=jwt:ann": 403, "": 403, "?key=jwt:bob/1": 201}.items():
             self.assertEqual(self.bob.request("DELETE", f"/v1/keys/room/keys{query}").status, status, query)
         self.assertEqual(self.bob.publish("room/keys", "", content_type=TOMBSTONE, key="jwt:ann").status, 403)

@@ -40,6 +40,7 @@ class RateLimits(unittest.TestCase):
         self.assertIn(int(refused.headers["retry-after"]), range(800, 1001))
         for name, send in WAYS.items():
             self.assertEqual([send(self.user("ann"), topic, {}) for topic in ("room/debt", "open/a")], [429] * 2, name)
+        self.assertEqual(self.admin.request("PUT", "/v1/topics/room/debt").status, 201)
         for path in ("/v1/keys/room/debt?key=jwt:ann", "/v1/ids/room/debt?id=1"):
             self.assertEqual(self.user("ann").request("DELETE", path).status, 429, path)
         self.assertEqual(self.user("bob").publish("room/debt", "x").status, 201)

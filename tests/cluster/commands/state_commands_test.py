@@ -68,6 +68,11 @@ class Keys(Compacted):
             self.assertEqual(self.weir(verb, "payments", *words, *terms).split(), ["1", "4", "5", "8"])
         self.assertEqual(self.weir("sub", "payments", "--order", "desc", *terms).split(), ["8", "5", "4", "1"])
 
+    def test_a_delete_creates_no_topic(self) -> None:
+        self.assertIn("topic 'profils' not found", self.weir_error("key", "rm", "profils", "erika"))
+        self.refused(404, "not-found", "DELETE", "/v1/keys/profils", key="erika", id="d-1")
+        self.refused(404, "not-found", "GET", "/v1/topics/profils")
+
     def test_a_key_may_be_the_name_of_a_command(self) -> None:
         self.weir("pub", "key", "key", "--key", "rm")
         self.assertEqual(self.weir("key", "get", "key", "rm"), "key 0 rm key\n")

@@ -115,6 +115,7 @@ class Groups(CommandCase):
         for method, path in ("PUT", lock), ("DELETE", lock), ("POST", "/v1/cluster/purge"), ("GET", "/v1/topics"):
             self.assertIn("takes no body", self.ask(400, method, path, {"owner": "a", "lease": "1s"})["detail"])
         self.assertEqual(self.request("GET", lock).status, 404)
+        self.broker.client.publish(self.topic, "1")
         for number, body in enumerate(("{}", " { }\r\n", "null", "\n")):
             self.assertEqual(self.broker.client.request("PUT", f"{lock}{number}", body).status, 201, body)
             self.assertEqual(self.broker.client.request("DELETE", f"/v1/keys/{self.topic}?key=k", body).status, 201)

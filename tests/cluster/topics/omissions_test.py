@@ -70,6 +70,7 @@ class Omissions(ApiCase):
         self.assertEqual(self.ask(200, "PATCH", "/v1/topics/keys/own", {"compact": False}, dry_run=1)["events"], 2)
 
     def test_a_deleted_key_is_no_longer_than_a_published_one(self):
+        self.ask(201, "PUT", "/v1/topics/long")
         self.ask(201, "DELETE", "/v1/keys/long", key="k" * 1024)
         self.refused(400, "bad-request", "DELETE", "/v1/keys/long", key="k" * 1025)
 

@@ -78,6 +78,7 @@ class Ending(EndingCase):
         self.assert_closed(self.topic, 2)
         self.exchange(self.socket(), "pub", topic="by/socket", data=1, last=True)
         self.assert_closed("by/socket", 1)
+        self.ask(201, "PUT", "/v1/topics/by/key")
         self.ask(201, "DELETE", "/v1/keys/by/key", key="k", last=1)
         self.assert_closed("by/key", 1)
 
