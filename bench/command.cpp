@@ -159,7 +159,7 @@ Result<void> take_user_data(const CLI::App& verb, Command& command) {
   auto headers = event_headers(command.headers);
   if (!headers) { return failure(errc::bad_argument, std::move(headers.error())); }
   options.user.headers = *std::move(headers);
-  if (options.work != Work::pub || verb.count("--file") == 0) { return {}; }
+  if (verb.count("--file") == 0) { return {}; }
   auto lines = read_payload_lines(command.file);
   if (!lines) {
     return failure(errc::bad_argument, "--file " + values::shown_file_name(command.file) + ": " + lines.error());
@@ -168,7 +168,12 @@ Result<void> take_user_data(const CLI::App& verb, Command& command) {
   for (const PayloadLine& line : *lines) { bytes += line.body.size(); }
   if (bytes < kFileBytesMin) { cli::say("--file has less than 256 KiB, so its lines repeat and pack too well"); }
   options.payload_size = (bytes + (lines->size() / 2)) / lines->size();
+  const auto texts = std::ranges::count(*lines, BodyForm::text, &PayloadLine::form);
+  if (texts > 0 && std::cmp_less(texts, lines->size())) {
+    cli::say(fmt::format("--file: {} of {} lines are not JSON, and are sent as text", texts, lines->size()));
+  }
   options.user.lines = *std::move(lines);
+  options.user.stamps_ids = options.work == Work::e2e || options.work == Work::fanout;
   return {};
 }
 
@@ -190,6 +195,9 @@ std::string fault_of(const BenchOptions& options) {
     return fmt::format("--data json needs a --payload of {} to {}", kJsonPayloadMin, kJsonPayloadMax);
   }
   if (options.repeats > 0 && options.ids == Ids::none) { return "--dup needs ids"; }
+  if (options.user.stamps_ids && options.ids == Ids::none) {
+    return "--file needs ids, which carry the time of sending";
+  }
   if (options.repeats > 0 && options.topics > 1) {
     return "--dup needs one topic: in another topic, the same id is a new event";
   }
@@ -399,11 +407,9 @@ void add_content(CLI::App& verb, Command& command) {
   verb.add_option("--data", command.data, "text: log lines, with numbered ids; json: varied objects, with random ids")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
-  if (command.options.work == Work::pub) {
-    verb.add_option("--file", command.file,
-                    "Send the lines of this file in turn as payloads, each with a new random id")
-        ->excludes("--data", "--payload");
-  }
+  verb.add_option("--file", command.file,
+                  "Send the lines of this file, or the elements of its JSON array, in turn as payloads")
+      ->excludes("--data", "--payload");
   verb.add_option("--keys", command.options.user.keys, "Give the events this many different keys, in turn")
       ->check(CLI::Range(1, 1'000'000'000));
   verb.add_option("-H,--header", command.headers, "'Name: value', kept with every event; may be repeated")
@@ -442,7 +448,7 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
   }
   if (work == Work::sub) {
     verb->add_flag("--stored", options.stored, "Read what the topic holds already, whatever --payload and --data say")
-        ->excludes("--keys", "--header");
+        ->excludes("--keys", "--header", "--file");
   }
   if (work != Work::pub) {
     auto* force = verb->add_flag("--force", command->force, "Publish to --topic even if it is used for other events");

@@ -171,7 +171,11 @@ void EventMaker::fill(BenchEvent& event, std::uint64_t number, std::string_view 
     event.form = line.form;
   }
   if (ids_ == Ids::none) { return; }
-  append_hex(event.id, random, 2 * sizeof(random));
+  if (user_.stamps_ids) {
+    event.id = head.substr(0, kStampSize);
+  } else {
+    append_hex(event.id, random, 2 * sizeof(random));
+  }
   append_hex(event.id, scrambled(random ^ seed_), 2 * sizeof(random));
 }
 

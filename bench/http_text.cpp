@@ -158,6 +158,11 @@ std::string_view payload_of(std::string_view event) {
   return is_last ? rest.substr(begin) : foreign_payload(event);
 }
 
+void hear_event(std::string_view event, const Heard& heard) {
+  heard.event(payload_of(event));
+  if (heard.id) { heard.id(text_after(event, R"("id":")").value_or("")); }
+}
+
 void keep_cursor(std::string_view message, StreamState& state) {
   if (const auto cursor = text_after(message, R"("cursor":")")) { state.cursor = *cursor; }
 }

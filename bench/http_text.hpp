@@ -60,6 +60,8 @@ template <class Hear>
 [[nodiscard]] std::optional<std::string_view> text_after(std::string_view text, std::string_view name);
 /// The payload of an event in JSON, as it is written there. Of one in base64, as many characters as it has bytes.
 [[nodiscard]] std::string_view payload_of(std::string_view event);
+/// Passes on an event in JSON.
+void hear_event(std::string_view event, const Heard& heard);
 /// Keeps the cursor of an event or a notice, if it has one.
 void keep_cursor(std::string_view message, StreamState& state);
 

@@ -50,6 +50,7 @@ class PublishProtocol {
 struct Heard {
   std::function<void(std::string_view payload)> event;
   std::function<void()> caught_up;
+  std::function<void(std::string_view id)> id = {};  ///< if set, it follows each `event`; empty for one without an id
 };
 
 /// What a reader needs to resume on another connection.

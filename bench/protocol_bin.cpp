@@ -113,7 +113,11 @@ std::expected<void, std::string> BinRead::hear(const WsFrame& frame, const Heard
   const auto* const events = std::get_if<wire::EventsMessage>(&*message);
   if (events == nullptr) { return std::unexpected("the server sent a message that is not meant for a reader"); }
   const std::uint32_t count = events->entry.event_count();
-  for (std::uint32_t i = 0; i < count; ++i) { heard.event(events->entry.event(i).body); }
+  for (std::uint32_t i = 0; i < count; ++i) {
+    const wire::EventView event = events->entry.event(i);
+    heard.event(event.body);
+    if (heard.id) { heard.id(event.id); }
+  }
   uncredited_ += count;
   position_ = events->positions.empty() ? events->first_position.value + count - 1 : events->positions.back().value;
   return {};

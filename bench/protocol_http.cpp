@@ -169,7 +169,7 @@ std::expected<void, std::string> NdjsonRead::take_lines(std::string_view text, c
     if (!std::exchange(is_joined, true) && !line_.empty()) { line = line_.append(line); }
     if (line.starts_with(R"({"topic":)")) {
       last = line;
-      heard.event(payload_of(line));
+      hear_event(line, heard);
     } else if (!line.empty()) {
       keep_cursor(std::exchange(last, {}), state_);
       if (auto noticed = take_notice(line, heard, state_); !noticed) { return noticed; }

@@ -88,7 +88,7 @@ Taken JsonRead::take(std::string_view in, const Heard& heard, std::string& reply
       return take_notice(frame.payload, heard, state_);
     }
     last = frame.payload;
-    heard.event(payload_of(frame.payload));
+    hear_event(frame.payload, heard);
     if (++uncredited_ >= kJsonCredit / 2) {
       append_frame(reply, Sender::client, Opcode::text, credit_frame(std::exchange(uncredited_, 0)));
     }

@@ -5,6 +5,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <memory>
 #include <optional>
@@ -81,7 +82,7 @@ class Run {
   Taken on_reader_bytes(Reader& reader, std::string_view in);
   void on_answer(Publisher& publisher, const Answer& answer, std::uint64_t now_ns);
   void on_problem(Publisher& publisher, const std::string& problem, std::uint64_t events);
-  void on_event(std::string_view payload);
+  void time_delivery(std::string_view stamped);
   void note_progress(std::uint64_t now_ns);
 
   void send(Publisher& publisher, std::uint64_t meant_ns);
@@ -287,12 +288,16 @@ Taken Run::on_reader_bytes(Reader& reader, std::string_view in) {
   }
   heard_at_ = Clock::now();
   const std::uint64_t before = reader.events;
-  const Heard heard{.event =
-                        [this, &reader](std::string_view payload) {
-                          ++reader.events;
-                          on_event(payload);
-                        },
-                    .caught_up = [&reader] { reader.caught_up = true; }};
+  const auto on_event = [this, &reader](std::string_view payload) {
+    ++reader.events;
+    ++tally_.totals.delivered;
+    if (!sending()) { return; }
+    ++tally_.delivered;
+    tally_.delivered_bytes += payload.size();
+    if (options_.work != Work::sub && !options_.user.stamps_ids) { time_delivery(payload); }
+  };
+  Heard heard{.event = on_event, .caught_up = [&reader] { reader.caught_up = true; }};
+  if (options_.user.stamps_ids) { heard.id = std::bind_front(&Run::time_delivery, this); }
   auto taken = reader.protocol->take(in.substr(head), heard, reader.link().out());
   if (reader.events > before && options_.work == Work::sub) { note_progress(ns(heard_at_)); }
   if (reader.protocol->state().is_ending) { return std::unexpected("the server has ended the stream"); }
@@ -301,13 +306,9 @@ Taken Run::on_reader_bytes(Reader& reader, std::string_view in) {
   return taken;
 }
 
-void Run::on_event(std::string_view payload) {
-  ++tally_.totals.delivered;
+void Run::time_delivery(std::string_view stamped) {
   if (!sending()) { return; }
-  ++tally_.delivered;
-  tally_.delivered_bytes += payload.size();
-  if (options_.work == Work::sub) { return; }
-  const auto meant_ns = stamp_of(payload);
+  const auto meant_ns = stamp_of(stamped);
   if (!meant_ns) { return fail(client::errc::refused, "another program publishes to this --topic"); }
   tally_.delivering.record(std::max(ns(heard_at_), *meant_ns) - *meant_ns);
 }

@@ -7,11 +7,13 @@
 #include <boost/json/parse.hpp>
 #include <cerrno>
 #include <fstream>
+#include <ranges>
 #include <system_error>
 
 #include "clients/cli/base/header_option.hpp"
 #include "clients/cpp/text.hpp"
-#include "values/line_scanner.hpp"
+#include "values/json_slices.hpp"
+#include "values/payload_lines.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 #include "wire/entry_limits.hpp"
@@ -33,6 +35,52 @@ bool is_json_value(std::string_view text) {
   return !error;
 }
 
+/// Whether the text is a correct object or array so far, and ends too early.
+bool begins_json_value(std::string_view text) {
+  const std::string_view start = values::trim(text);
+  if (!start.starts_with('{') && !start.starts_with('[')) { return false; }
+  boost::system::error_code error;
+  static_cast<void>(boost::json::parse(std::string(start) + '\n', error));
+  return error == boost::json::error::incomplete;
+}
+
+bool is_read_event(const PayloadLine& line) {
+  constexpr auto kEnvelope = std::to_array<std::string_view>({"topic", "offset", "position", "time"});
+  const auto members = line.form == BodyForm::json ? values::json_members(line.body) : std::nullopt;
+  return members && std::ranges::all_of(kEnvelope, [&members](std::string_view name) {
+           return std::ranges::contains(*members | std::views::keys, name);
+         });
+}
+
+/// As with `lines=data`, which stores them without their line breaks.
+std::expected<std::vector<PayloadLine>, std::string> elements_of(std::string_view array) {
+  std::vector<PayloadLine> lines;
+  const std::vector<std::string_view> elements = values::json_items(array).value();
+  for (const std::string_view element : elements) {
+    lines.push_back({.body = std::string(element), .form = BodyForm::json});
+    std::erase_if(lines.back().body, [](char c) { return c == '\r' || c == '\n'; });
+    if (lines.back().body.size() > wire::kEventBytesMax) {
+      return std::unexpected(fmt::format("element {}: longer than 1 MiB", lines.size()));
+    }
+  }
+  return lines;
+}
+
+std::expected<std::vector<PayloadLine>, std::string> lines_in(std::string_view text, values::LineSyntax syntax) {
+  std::vector<PayloadLine> lines;
+  values::PayloadLines reader(syntax);
+  while (!text.empty()) {
+    const auto next = reader.next(text, values::LineScanner::Input::complete);
+    if (!next) { return std::unexpected(fmt::format("line {}: {}", next.error().number, next.error().text)); }
+    const values::InputLine& line = **next;
+    if (line.is_blank()) { continue; }
+    const bool is_json = is_json_value(line.text());
+    lines.push_back({.body = std::string(is_json ? values::trim(line.text()) : line.text()),
+                     .form = is_json ? BodyForm::json : BodyForm::text});
+  }
+  return lines;
+}
+
 bool is_portable_header(std::string_view name, std::string_view value) {
   return !name.empty() && name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") == std::string_view::npos &&
          std::ranges::all_of(value, [](char c) { return c >= ' ' && c <= '~'; }) && !value.ends_with(' ');
@@ -40,23 +88,19 @@ bool is_portable_header(std::string_view name, std::string_view value) {
 
 }  // namespace
 
-std::expected<std::vector<PayloadLine>, std::string> payload_lines(std::string_view bytes) {
-  auto unread = values::as_utf8(bytes);
-  if (!unread) { return std::unexpected(std::move(unread.error())); }
-  std::vector<PayloadLine> lines;
-  values::LineScanner scanner(values::LineSyntax::text);
-  std::size_t number = 0;
-  while (const auto line = scanner.next(*unread, values::LineScanner::Input::complete)) {
-    unread->remove_prefix(line->size);
-    ++number;
-    const std::string_view body = line->text.substr(0, line->text.size() - (line->text.ends_with('\r') ? 1 : 0));
-    if (body.size() > wire::kEventBytesMax) {
-      return std::unexpected(fmt::format("line {} is larger than an event may be: 1 MiB", number));
-    }
-    if (body.empty()) { continue; }
-    lines.push_back({.body = std::string(body), .form = is_json_value(body) ? BodyForm::json : BodyForm::text});
+std::expected<std::vector<PayloadLine>, std::string> payload_lines(std::string_view bytes, values::LineSyntax syntax) {
+  const auto text = values::as_utf8(bytes);
+  if (!text) { return std::unexpected(text.error()); }
+  auto lines = is_json_value(*text) && values::json_items(*text) ? elements_of(*text) : lines_in(*text, syntax);
+  if (!lines) { return lines; }
+  if (lines->empty()) { return std::unexpected("it has no line to send"); }
+  const PayloadLine& first = lines->front();
+  if (first.form != BodyForm::json && begins_json_value(first.body)) {
+    return std::unexpected("its first line is only the beginning of a JSON value; put each on one line with: jq -c .");
   }
-  if (lines.empty()) { return std::unexpected("it has no line to send"); }
+  if (std::ranges::any_of(*lines, is_read_event)) {
+    return std::unexpected("it has whole events, as a read returns them; take their payloads with: jq -c .data");
+  }
   return lines;
 }
 
@@ -70,7 +114,7 @@ std::expected<std::vector<PayloadLine>, std::string> read_payload_lines(const st
   }
   if (bytes.size() > kPayloadFileBytesMax) { return std::unexpected("it is larger than 64 MiB; take its first lines"); }
   if (!file.eof()) { return std::unexpected(std::generic_category().message(errno)); }
-  return payload_lines(bytes);
+  return payload_lines(bytes, values::line_syntax({}, path));
 }
 
 std::expected<EventHeaders, std::string> event_headers(std::span<const std::string> options) {

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "values/line_scanner.hpp"
+
 namespace weir::bench {
 
 enum class BodyForm : std::uint8_t {
@@ -34,13 +36,16 @@ struct UserData {
   std::vector<PayloadLine> lines{};  ///< none: payloads are generated
   std::uint64_t keys = 0;            ///< how many different ones; 0: events have none
   EventHeaders headers{};
+  bool stamps_ids = false;  ///< ids begin with the time of sending, which lines have no room for
 };
 
 /// The whole file is kept in memory, and this much is far beyond what compression can see at once.
 inline constexpr std::size_t kPayloadFileBytesMax = std::size_t{64} << 20U;
 
-/// The lines of a file that are not empty, at least one. The error says what is wrong with the file.
-[[nodiscard]] std::expected<std::vector<PayloadLine>, std::string> payload_lines(std::string_view bytes);
+/// The lines of a file that are not blank, or the elements of its JSON array; at least one. The error says what is
+/// wrong with the file.
+[[nodiscard]] std::expected<std::vector<PayloadLine>, std::string> payload_lines(
+    std::string_view bytes, values::LineSyntax syntax = values::LineSyntax::text);
 [[nodiscard]] std::expected<std::vector<PayloadLine>, std::string> read_payload_lines(const std::string& path);
 
 /// Each of `options` is `Name: value`. Only those are taken that every protocol stores unchanged.

@@ -264,6 +264,9 @@ TEST(CliPub, LinesOfWindowsFilesAreNoSilentMisread) {
   EXPECT_THAT(publish("first\r\n", {}).err, HasSubstr("tr -d '\\r'"));
   EXPECT_THAT(broker.requests().back().body, HasSubstr(R"("data":"first\r")"));
   EXPECT_THAT(publish("first\nsecond\r\nthird\r\n", {}).err, HasSubstr("line 2 ends in CR LF"));
+  EXPECT_EQ(publish("1\r\n", {"--content-type", "application/json"}).err, "");
+  EXPECT_THAT(publish("1\r\n", {"--content-type", "application/json", "--id-template", "{hash}"}).err,
+              HasSubstr("the CR is part of its {hash}"));
   EXPECT_EQ(publish("first\rsecond\r", {}).err, "");
   EXPECT_THAT(broker.requests().back().body, HasSubstr(R"("data":"second")")) << "CR ends lines where no LF does";
   EXPECT_THAT(publish("first\rsecond\n", {}).err, HasSubstr("tr '\\r' '\\n'"));

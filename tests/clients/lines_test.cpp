@@ -57,28 +57,28 @@ TEST_F(LineReaderTest, BytesOfALineAreKept) {
   write(std::string_view("one\r\n\n\xFF\0x\nlast", 14));
   end();
   auto lines = reader();
-  std::string line;
+  values::InputLine line;
   EXPECT_EQ(lines.next(line, Wait::yes), Outcome::line);
-  EXPECT_EQ(line, "one\r");
+  EXPECT_EQ(line.bytes, "one\r");
   EXPECT_EQ(lines.next(line, Wait::yes), Outcome::line);
-  EXPECT_EQ(line, "");
+  EXPECT_EQ(line.bytes, "");
   EXPECT_EQ(lines.next(line, Wait::yes), Outcome::line);
-  EXPECT_EQ(line, std::string("\xFF\0x", 3));
+  EXPECT_EQ(line.bytes, std::string("\xFF\0x", 3));
   EXPECT_EQ(lines.next(line, Wait::yes), Outcome::line);
-  EXPECT_EQ(line, "last");
+  EXPECT_EQ(line.bytes, "last");
   EXPECT_EQ(lines.next(line, Wait::yes), Outcome::end);
 }
 
 TEST_F(LineReaderTest, UnfinishedLineIsNotWaitedForUnlessAsked) {
   auto lines = reader();
-  std::string line;
+  values::InputLine line;
   EXPECT_EQ(lines.next(line, Wait::no), Outcome::nothing_yet);
   write("first\nsec");
   EXPECT_EQ(lines.next(line, Wait::no), Outcome::line);
   EXPECT_EQ(lines.next(line, Wait::no), Outcome::nothing_yet);
   write("ond\n");
   EXPECT_EQ(lines.next(line, Wait::no), Outcome::line);
-  EXPECT_EQ(line, "second");
+  EXPECT_EQ(line.bytes, "second");
 }
 
 TEST(LineReader, LineBeyondTheLimitIsRefusedBeforeItIsHeldWhole) {
@@ -86,12 +86,13 @@ TEST(LineReader, LineBeyondTheLimitIsRefusedBeforeItIsHeldWhole) {
   const int file = ::mkstemp(name);
   ASSERT_GE(file, 0);
   ::unlink(name);
-  const std::string longer(LineReader::kLineBytesMax + 1, 'x');
+  const std::string longer(values::PayloadLines::kLineBytesMax + 1, 'x');
   ASSERT_EQ(::write(file, longer.data(), longer.size()), static_cast<ssize_t>(longer.size()));
   ::lseek(file, 0, SEEK_SET);
   LineReader lines(file);
-  std::string line;
-  EXPECT_EQ(lines.next(line, Wait::yes), Outcome::too_long);
+  values::InputLine line;
+  EXPECT_EQ(lines.next(line, Wait::yes), Outcome::bad_line);
+  EXPECT_EQ(lines.fault().kind, values::LineFault::Kind::too_long);
   ::close(file);
 }
 

@@ -13,7 +13,7 @@
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
-#include "values/line_scanner.hpp"
+#include "values/payload_lines.hpp"
 #include "values/text_file.hpp"
 #include "values/typed.hpp"
 
@@ -251,22 +251,18 @@ Added EventAdder::reject(std::uint32_t line, Failure failure) {
 
 template <class AddLine>
 Added EventAdder::for_each_line(std::string_view text, values::LineSyntax syntax, AddLine add_one) {
-  if (const auto checked = values::check_lines(text); !checked) {
-    return refuse("the body cannot be read in lines: " + checked.error());
-  }
-  values::LineScanner scanner(syntax);
-  for (std::uint32_t next_number = 1; !text.empty() && builder_.fits();) {
-    const std::uint32_t number = next_number;
-    const auto scanned = scanner.next(text, values::LineScanner::Input::complete);
-    if (!scanned) { return reject(number, bad_request(std::string(values::kUnclosedQuote))); }
-    text.remove_prefix(scanned->size);
-    next_number += scanned->lines;
-    std::string_view line = scanned->text;
-    // Files that were joined with cat have a byte order mark in front of each.
-    line.remove_prefix(values::mark_size(line));
-    if (line.ends_with('\r')) { line.remove_suffix(1); }
-    if (trim(line).empty()) { continue; }
-    if (Added added = add_one(line, number); !added) { return added; }
+  values::PayloadLines lines(syntax, values::PayloadLines::Length::unlimited);
+  while (!text.empty() && builder_.fits()) {
+    auto next = lines.next(text, values::LineScanner::Input::complete);
+    if (!next && next.error().kind == values::LineFault::Kind::encoding) {
+      return refuse("the body cannot be read in lines: " + next.error().text);
+    }
+    if (!next) {
+      return reject(static_cast<std::uint32_t>(next.error().number), bad_request(std::move(next.error().text)));
+    }
+    const values::InputLine& line = **next;
+    if (line.is_blank()) { continue; }
+    if (Added added = add_one(line.text(), static_cast<std::uint32_t>(line.number)); !added) { return added; }
   }
   return {};
 }

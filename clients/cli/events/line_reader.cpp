@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -12,21 +13,21 @@ constexpr std::size_t kReadBytes = 65'536;
 
 }  // namespace
 
-LineReader::Outcome LineReader::next(std::string& line, Wait wait) {
+LineReader::Outcome LineReader::next(values::InputLine& line, Wait wait) {
   using Input = values::LineScanner::Input;
-  line_number_ = lines_read_ + 1;
   while (true) {
-    const std::string_view unread = std::string_view(buffer_).substr(start_);
-    if (const auto scanned = scanner_.next(unread, at_end_ ? Input::complete : Input::partial)) {
-      line = scanned->text;
-      start_ += scanned->size;
-      lines_read_ += scanned->lines;
-      return line.size() > kLineBytesMax ? Outcome::too_long : Outcome::line;
+    std::string_view unread = std::string_view(buffer_).substr(start_);
+    auto found = lines_.next(unread, at_end_ ? Input::complete : Input::partial);
+    start_ = buffer_.size() - unread.size();
+    if (!found) {
+      fault_ = std::move(found.error());
+      return Outcome::bad_line;
     }
-    if (at_end_ || unread.size() > kLineBytesMax) {
-      if (scanner_.is_in_quotes()) { return Outcome::unclosed_quote; }
-      return at_end_ ? Outcome::end : Outcome::too_long;
+    if (*found) {
+      line = **found;
+      return Outcome::line;
     }
+    if (at_end_) { return Outcome::end; }
     if (wait == Wait::no && !readable()) { return Outcome::nothing_yet; }
     if (const auto filled = fill(); filled == Filled::failed) { return Outcome::failed; }
   }

@@ -1,31 +1,25 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
-#include <string_view>
 
-#include "values/line_scanner.hpp"
+#include "values/payload_lines.hpp"
 
 namespace weir::cli {
 
-/// Reads lines, or the rows of a table, from a file descriptor, byte for byte. A CR before an LF belongs to the line.
-/// Bytes after the last line break are a line too. Does not own the descriptor.
+/// Feeds values::PayloadLines from a file descriptor, which it does not own.
 class LineReader {
  public:
-  /// The largest event body (docs/api/limits.md).
-  static constexpr std::size_t kLineBytesMax = 1U << 20U;
-
   explicit LineReader(int descriptor, values::LineSyntax syntax = values::LineSyntax::bytes)
-      : descriptor_(descriptor), scanner_(syntax, kLineBytesMax) {}
+      : descriptor_(descriptor), lines_(syntax) {}
 
   enum class Wait { yes, no };
-  enum class Outcome { line, end, nothing_yet, too_long, unclosed_quote, failed };
+  enum class Outcome { line, end, nothing_yet, bad_line, failed };
 
-  /// With Wait::no, returns `nothing_yet` instead of blocking. After `failed`, errno has the reason.
-  [[nodiscard]] Outcome next(std::string& line, Wait wait);
-  /// The number, from 1, of the line with which the last result of next() begins.
-  [[nodiscard]] std::uint64_t line_number() const { return line_number_; }
+  /// With Wait::no, returns `nothing_yet` instead of blocking. `line` is valid until the next call. After `failed`,
+  /// errno has the reason, and after `bad_line`, fault().
+  [[nodiscard]] Outcome next(values::InputLine& line, Wait wait);
+  [[nodiscard]] const values::LineFault& fault() const { return fault_; }
 
  private:
   enum class Filled { more, end, failed };
@@ -33,11 +27,10 @@ class LineReader {
   [[nodiscard]] bool readable() const;
 
   int descriptor_;
-  values::LineScanner scanner_;
-  std::string buffer_;     // at most kLineBytesMax and one read
+  values::PayloadLines lines_;
+  values::LineFault fault_;
+  std::string buffer_;     // at most the longest line and one read
   std::size_t start_ = 0;  // of the next line in buffer_
-  std::uint64_t line_number_ = 0;
-  std::uint64_t lines_read_ = 0;
   bool at_end_ = false;
 };
 

@@ -121,27 +121,21 @@ enum class Lines {
   events,  // a whole event, as printed when reading
 };
 
-Lines lines_of(std::string_view content_type) {
-  const std::string type = values::word(content_type.substr(0, content_type.find(';')));
-  if (values::is_json_lines(type)) { return Lines::events; }
-  return type == "application/json" || type.ends_with("+json") ? Lines::json : Lines::text;
+std::string media_type_of(std::string_view content_type) {
+  return values::word(content_type.substr(0, content_type.find(';')));
 }
 
-values::LineSyntax syntax_of(std::string_view content_type, std::string_view file) {
-  const std::string type = values::word(content_type.substr(0, content_type.find(';')));
-  const std::string name = values::lower(file);
-  if (type.empty() ? name.ends_with(".csv") || name.ends_with(".tsv") : values::is_table(type)) {
-    return values::LineSyntax::table;
-  }
-  const bool is_text = type.empty() || type.starts_with("text/") || lines_of(content_type) != Lines::text;
-  return is_text ? values::LineSyntax::text : values::LineSyntax::bytes;
+Lines lines_of(std::string_view content_type) {
+  const std::string type = media_type_of(content_type);
+  if (values::is_json_lines(type)) { return Lines::events; }
+  return type == "application/json" || type.ends_with("+json") ? Lines::json : Lines::text;
 }
 
 class LinePublisher {
  public:
   LinePublisher(int descriptor, const PubOptions& options, client::OutgoingEvent pattern, std::optional<IdTemplate> ids,
                 client::ClientOptions settings, Format format)
-      : syntax_(syntax_of(pattern.content_type, options.from_file)),
+      : syntax_(values::line_syntax(media_type_of(pattern.content_type), options.from_file)),
         reader_(descriptor, syntax_),
         options_(options),
         pattern_(std::move(pattern)),
@@ -174,22 +168,19 @@ class LinePublisher {
   /// Adds the lines that are there to `batch`; waits only for the first. Returns false at the end of the input.
   bool gather(Batch& batch, ExitCode& code) {
     const std::size_t most = pacer_.take();
+    values::InputLine read;
     std::string line;
     const std::size_t held = batch.numbers.size();
     const std::size_t bytes_max = batch.lines.size() + kBatchBytes;
     while (batch.numbers.size() < held + most && batch.lines.size() < bytes_max) {
-      const auto outcome = reader_.next(line, batch.numbers.size() == held ? Wait::yes : Wait::no);
+      const auto outcome = reader_.next(read, batch.numbers.size() == held ? Wait::yes : Wait::no);
       if (outcome == Outcome::nothing_yet) { return true; }
       if (outcome == Outcome::end) { return false; }
       if (outcome != Outcome::line) { return refuse(outcome, code); }
-      line_number_ = reader_.line_number();
-      if (line_number_ == 1 && !begin(line)) {
-        code = ExitCode::usage;
-        return false;
-      }
-      // Files that were joined with cat have a byte order mark in front of each.
-      if (!is_declared_bytes()) { line.erase(0, values::mark_size(line)); }
-      if (is_none(line)) { continue; }
+      line_number_ = read.number;
+      if (is_none(read)) { continue; }
+      // The CR stays, because ids of earlier imports have hashed it.
+      line = is_declared_bytes() ? read.bytes : read.with_cr();
       tell_of_cr(line);
       tell_of_open_quote(line);
       auto encoded = lines_ == Lines::events ? take_event(line, batch) : encode(line);
@@ -211,20 +202,17 @@ class LinePublisher {
 
   [[nodiscard]] bool is_declared_bytes() const { return lines_ == Lines::text && !reads_text(); }
 
-  /// Judges the encoding of the input by its first line.
-  [[nodiscard]] bool begin(const std::string& line) const {
-    if (is_declared_bytes()) { return true; }
-    if (const auto checked = values::check_lines(line); !checked) {
-      say("weir: the input cannot be read in lines: " + checked.error());
-      return false;
-    }
-    return true;
-  }
-
   /// Says once that a CR is kept. In text from another system, it is part of a line's end.
   void tell_of_cr(std::string_view line) {
     const std::size_t at = line.rfind('\r');
-    if (at == std::string_view::npos || told_of_cr_ || !reads_text()) { return; }
+    if (at == std::string_view::npos || told_of_cr_) { return; }
+    if (lines_ == Lines::json && at + 1 == line.size() && options_.id_template.contains("{hash}")) {
+      told_of_cr_ = true;
+      return say("weir: line " + std::to_string(line_number_) +
+                 " ends in CR LF, and the CR is part of its {hash}, so the same line with LF alone is stored again; "
+                 "remove it with tr -d '\\r'");
+    }
+    if (!reads_text()) { return; }
     if (syntax_ == values::LineSyntax::table && at + 1 != line.size()) { return; }
     told_of_cr_ = true;
     const std::string what = "weir: line " + std::to_string(line_number_);
@@ -247,9 +235,9 @@ class LinePublisher {
   }
 
   /// Whether to skip a line: a blank one of JSON or CSV, or a control message, which a followed read prints.
-  [[nodiscard]] bool is_none(const std::string& line) const {
+  [[nodiscard]] bool is_none(const values::InputLine& line) const {
     if (lines_ == Lines::text && syntax_ != values::LineSyntax::table) { return false; }
-    return values::trim(line).empty() || (lines_ == Lines::events && client::json_member(line, "control"));
+    return line.is_blank() || (lines_ == Lines::events && client::json_member(line.text(), "control"));
   }
 
   /// Passes the line on as it is, for the broker to parse. Without an id it is not sent a second time.
@@ -261,11 +249,16 @@ class LinePublisher {
 
   bool refuse(Outcome outcome, ExitCode& code) {
     const int error = errno;
-    const std::string why = outcome == Outcome::failed     ? system_text(error)
-                            : outcome == Outcome::too_long ? "longer than 1 MiB"
-                                                           : std::string(values::kUnclosedQuote);
-    say("weir: line " + std::to_string(reader_.line_number()) + ": " + why);
+    const values::LineFault& fault = reader_.fault();
     code = ExitCode::refused;
+    if (outcome == Outcome::failed) {
+      say("weir: line " + std::to_string(line_number_ + 1) + ": " + system_text(error));
+    } else if (fault.kind == values::LineFault::Kind::encoding) {
+      say("weir: the input cannot be read in lines: " + fault.text);
+      code = ExitCode::usage;
+    } else {
+      say("weir: line " + std::to_string(fault.number) + ": " + fault.text);
+    }
     return false;
   }
 

@@ -164,6 +164,53 @@ class Bench(unittest.TestCase):
                 self.assertEqual([event["key"] for event in events], ["key-0", "key-1"] * 6)
                 self.assertEqual([event["headers"] for event in events], [{"tenant": "a", "trace": '"b": c'}] * 12)
 
+    def test_a_file_that_is_not_one_payload_on_each_line_is_not_sent_in_fragments(self):
+        orders = [{"order": number, "items": [1, 2]} for number in range(3)]
+        file = self.cluster.folder / "orders"
+        for number, text in enumerate([json.dumps(orders), json.dumps(orders, indent=2)]):
+            file.write_text(text)
+            load = ["--protocol", "ndjson", "--topic", f"bench/array-{number}", "--events", 3, "--file", file]
+            bench_json(self, self.cluster, "pub", *load)
+            events = self.leader.client.events(f"bench/array-{number}")
+            self.assertEqual([event["data"] for event in events], orders)
+        for text, expected, advice in [
+            ("\n".join(json.dumps(order, indent=2) for order in orders), 2, "jq -c ."),
+            (json.dumps(orders, indent=2)[:-20], 2, "jq -c ."),
+            ("\n".join(map(json.dumps, events)), 2, "jq -c .data"),
+            ("My orders\n" + "\n".join(map(json.dumps, orders)), 0, "1 of 4 lines are not JSON"),
+        ]:
+            file.write_text(text)
+            code, _, words = bench(self.cluster, "pub", "--events", 1, "--file", file)
+            self.assertEqual(code, expected, words)
+            self.assertIn(advice, words)
+
+    def test_a_file_gives_the_same_payloads_to_the_bench_the_command_and_the_broker(self):
+        file = self.cluster.folder / "rows.csv"
+        file.write_bytes('\ufeffa,"two\nlines"\n \n\ufeffb,c\n'.encode())
+        bench_json(self, self.cluster, "pub", "--topic", "rows/bench", "--events", 2, "--file", file)
+        command = [binary(), "pub", "rows/pub", "--lines", "--from-file", file, "--server", self.leader.http_address]
+        subprocess.run(command, env=BENCH_ENVIRONMENT, capture_output=True, check=True)
+        self.leader.client.request(
+            "POST", "/v1/events/rows/http?lines=data", file.read_bytes(), {"Content-Type": "text/csv"}
+        )
+        for way in "bench", "pub", "http":
+            self.assertEqual(
+                [event["data"] for event in self.leader.client.events(f"rows/{way}")], ['a,"two\nlines"', "b,c"], way
+            )
+
+    def test_the_lines_of_a_file_are_timed_to_their_readers_over_every_protocol(self):
+        file = self.cluster.folder / "timed"
+        file.write_text('{"id":"own"}\nsaid "id":"1"\n')
+        for (protocol, batch), work in zip(PROTOCOLS, ["e2e", "fanout"] * 2, strict=True):
+            with self.subTest(protocol):
+                topic = f"bench/timed-{protocol}"
+                load = ["--protocol", protocol, "--batch", batch, "--topic", topic, "--events", 6, "--readers", 2]
+                figures = bench_json(self, self.cluster, work, *load, "--file", file)
+                self.assertEqual(figures["totals"]["delivered"], 12)
+                self.assertTrue(0 < figures["delivery_us"]["max"] < BENCH_BOUND_S * TIME_FACTOR * 1e6, figures)
+                payloads = [event["data"] for event in self.leader.client.events(topic)]
+                self.assertEqual(payloads, [{"id": "own"}, 'said "id":"1"'] * 3)
+
     def check_costs(self, figures):
         self.assertEqual(figures["durability"], "quorum-disk")
         self.assertEqual([node["leads"] for node in figures["nodes"]].count(True), 1)
@@ -263,6 +310,7 @@ class Bench(unittest.TestCase):
             ["pub", "--file", self.cluster.folder / "absent"],
             ["pub", "--file", self.cluster.folder],
             ["pub", "--file", __file__, "--payload", "100"],
+            ["e2e", "--file", __file__, "--no-ids"],
             ["pub", "--header", "no colon"],
             ["pub", "--header", "a: b\r\nHost: c"],
             ["pub", "--header", "a: b", "--header", "A: c"],
