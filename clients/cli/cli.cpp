@@ -19,6 +19,7 @@
 #include "clients/cli/access/token.hpp"
 #include "clients/cli/apply/apply.hpp"
 #include "clients/cli/base/invocation.hpp"
+#include "clients/cli/base/kafka_names.hpp"
 #include "clients/cli/base/read.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cli/cluster/backup.hpp"
@@ -166,7 +167,7 @@ bool makes_change(const CLI::App& root) {
     const CLI::Option* const option = verb.get_option_no_throw(flag);
     return option != nullptr && option->count() > 0;
   };
-  if (has("--dry-run") || has("--print")) { return false; }
+  if (has("--dry-run") || has("--check") || has("--print")) { return false; }
   return std::ranges::find(kVerbs, verb.get_name()) != kVerbs.end() || has("--cancel");
 }
 
@@ -191,6 +192,7 @@ int run(int argc, char** argv, const ServerCommands& server) {
   try {
     add_verbs(root, command, server);
     refuse_credentials_as_names(root);
+    root.parse_complete_callback([&] { tell_of_kafka_names(last_verb(root), command.invocation); });
     group_commands_in_help(root);
     const auto words = arrange_words(root, typed);
     if (!words) {

@@ -13,6 +13,7 @@
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/text.hpp"
+#include "values/topic_names.hpp"
 
 namespace weir::client {
 namespace {
@@ -76,22 +77,6 @@ Result<GroupClaim> decode_claim(std::string_view body) {
   return claim;
 }
 
-/// Whether `wide` matches every topic that `narrow` does.
-bool pattern_covers(std::string_view wide, std::string_view narrow) {
-  const auto take_level = [](std::string_view& rest) {
-    const std::string_view level = rest.substr(0, rest.find('/'));
-    rest.remove_prefix(std::min(level.size() + 1, rest.size()));
-    return level;
-  };
-  while (!wide.empty() && !narrow.empty()) {
-    const std::string_view own = take_level(wide);
-    const std::string_view other = take_level(narrow);
-    if (own == "**" || own == "#") { return true; }
-    if (other == "**" || other == "#" || (own != other && own != "*" && own != "+")) { return false; }
-  }
-  return wide.empty() && narrow.empty();
-}
-
 /// Makes a lease the client's own: its next claim is another one. If the group has got other topics than `named`, it
 /// gives the lease back, and the next claim names its topics to the broker again.
 Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view group, std::string_view body,
@@ -100,7 +85,8 @@ Result<std::optional<GroupClaim>> take_claim(Client& client, std::string_view gr
   auto claimed = decode_claim(body);
   if (!claimed) { return std::unexpected(std::move(claimed.error())); }
   const auto is_named = [&named](const std::string& pattern) {
-    return std::ranges::any_of(named, [&pattern](const std::string& one) { return pattern_covers(one, pattern); });
+    return std::ranges::any_of(named,
+                               [&pattern](const std::string& one) { return values::pattern_covers(one, pattern); });
   };
   if (named.empty() || std::ranges::all_of(claimed->patterns, is_named)) { return *std::move(claimed); }
   // If the nack fails, the lease expires.
