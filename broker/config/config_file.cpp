@@ -1,5 +1,7 @@
 #include "broker/config/config_file.hpp"
 
+#include "values/toml_nesting.hpp"
+
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
@@ -79,6 +81,9 @@ std::expected<std::string, values::InputError> read_text(const std::string& path
 std::expected<std::vector<FileSetting>, values::InputError> read_config_file(const std::string& path) {
   const auto text = read_text(path);
   if (!text) { return std::unexpected("config file " + values::shown_file_name(path) + ": " + text.error()); }
+  if (const auto line = values::overly_nested_line(*text)) {
+    return std::unexpected(at_line(path, *line, std::string(values::kTooManyDots)));
+  }
   const toml::parse_result parsed = toml::parse(*text, path);
   if (!parsed) {
     const toml::parse_error& error = parsed.error();

@@ -289,6 +289,13 @@ TEST(Config, AFileThatIsNoTomlIsNamedWithItsLine) {
   EXPECT_THAT(error_of({{"config", "/no/such/weir.toml"}}), HasSubstr("/no/such/weir.toml"));
 }
 
+TEST(Config, AKeyThatNestsTooDeepIsRefusedBeforeItIsParsed) {
+  std::string key = "a";
+  for (int level = 0; level < 100'000; ++level) { key += ".a"; }
+  const TomlFile file("node = 'n1'\n" + key + " = 1\n");
+  EXPECT_THAT(error_of({{"config", file.path()}}), AllOf(HasSubstr("line 2"), HasSubstr("512 dots")));
+}
+
 TEST(Config, AValueOfAnotherKindIsRefused) {
   const TomlFile file("[raft]\nheartbeat_ms = 1.5\n");
   EXPECT_THAT(error_of({{"config", file.path()}}), HasSubstr("raft.heartbeat_ms"));
