@@ -78,7 +78,7 @@ class CopiedIds(unittest.TestCase):
     def test_a_wrong_setting_is_refused(self):
         response = self.site.node.client.request("PUT", "/v1/topics/wrong", json.dumps({"copied_ids": True}))
         self.assertEqual(response.status, 400)
-        self.assertIn("keep, ignore or null", response.json()["detail"])
+        self.assertIn("keep, ignore or default", response.json()["detail"])
 
 
 class Mirrored(unittest.TestCase):

@@ -53,6 +53,7 @@ Taken take_end(std::uint64_t& expires_ms, std::string_view value, std::uint64_t 
     expires_ms = now_ms + *span;
   }
   if (expires_ms > now_ms || (expires_ms != 0 && expires_ms == stored_ms)) { return {}; }
+  if (values::parse_time(text)) { return refuse("'expires' must be a time to come, not " + values::quoted_time(text)); }
   return refuse("'expires' must be a duration such as 12h or 90d, or a time to come, not " + values::quoted_time(text));
 }
 

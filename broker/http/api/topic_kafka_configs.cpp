@@ -14,15 +14,38 @@ namespace {
 /// As deep as the other settings may be.
 constexpr std::size_t kConfigsDepthMax = 4;
 
-constexpr std::array<std::string_view, 9> kConfigsWithEffect{
-    kDeleteRetentionConfig, kMinLagConfig,          kMaxLagConfig,         kMessageBytesConfig,
-    kTimestampTypeConfig,   kTimestampBeforeConfig, kTimestampAfterConfig, kTimestampDifferenceConfig,
-    kPolicyConfig};
+/// How a lower value of a config ends data of a compacted topic.
+struct ConfigRisk {
+  ConfigLoss loss;
+  std::uint64_t (*kept_ms)(const KafkaConfigs& configs, std::uint64_t tombstones_ms);
+};
+
+struct ConfigRow {
+  std::string_view name;
+  std::optional<ConfigRisk> risk;  ///< empty: no change of it ends data
+};
+
+constexpr auto kConfigsWithEffect = std::to_array<ConfigRow>({
+    {kDeleteRetentionConfig,
+     ConfigRisk{
+         {"shorter-tombstones", "a lower delete.retention.ms deletes tombstones earlier, and slow readers miss them"},
+         [](const KafkaConfigs& configs, std::uint64_t ms) { return configs.tombstones_ms.value_or(ms); }}},
+    {kMinLagConfig,
+     ConfigRisk{{"shorter-lag", "a lower min.compaction.lag.ms lets compaction delete the history that it has kept"},
+                [](const KafkaConfigs& configs, std::uint64_t /*ms*/) { return configs.min_lag_ms; }}},
+    {kMaxLagConfig, std::nullopt},  // it hastens only what compaction may do at any time
+    {kMessageBytesConfig, std::nullopt},
+    {kTimestampTypeConfig, std::nullopt},
+    {kTimestampBeforeConfig, std::nullopt},
+    {kTimestampAfterConfig, std::nullopt},
+    {kTimestampDifferenceConfig, std::nullopt},
+    {kPolicyConfig, std::nullopt},  // it acts through the retention in force, whose losses a dry run counts
+});
 /// The setting `compact` says all that the other policies do.
 constexpr const char* kCompactAndDelete = "compact,delete";
 
 [[nodiscard]] bool config_has_effect(std::string_view name) {
-  return std::ranges::find(kConfigsWithEffect, name) != kConfigsWithEffect.end();
+  return std::ranges::contains(kConfigsWithEffect, name, &ConfigRow::name);
 }
 
 [[nodiscard]] std::vector<wire::NamedBytes> texts_of_configs(const KafkaConfigs& configs) {
@@ -45,7 +68,7 @@ constexpr const char* kCompactAndDelete = "compact,delete";
 [[nodiscard]] std::expected<void, std::string> check_config_text(const wire::NamedBytes& config) {
   if (!config_has_effect(config.name)) {
     std::string known;
-    for (const std::string_view name : kConfigsWithEffect) { known.append(known.empty() ? "" : ", ").append(name); }
+    for (const ConfigRow& row : kConfigsWithEffect) { known.append(known.empty() ? "" : ", ").append(row.name); }
     return std::unexpected("kafka_configs has no " + values::quoted(config.name) + "; it takes " + known);
   }
   if (config.name == kPolicyConfig) {
@@ -81,6 +104,17 @@ std::expected<std::optional<KafkaConfigs>, Failure> parse_kafka_configs(std::str
     }
   }
   return KafkaConfigs::of(texts);
+}
+
+std::vector<ConfigLoss> config_losses(const KafkaConfigs& before, const KafkaConfigs& after,
+                                      std::uint64_t tombstones_ms) {
+  std::vector<ConfigLoss> losses;
+  for (const ConfigRow& row : kConfigsWithEffect) {
+    if (row.risk && row.risk->kept_ms(after, tombstones_ms) < row.risk->kept_ms(before, tombstones_ms)) {
+      losses.push_back(row.risk->loss);
+    }
+  }
+  return losses;
 }
 
 std::string with_kafka_configs(std::string settings, const KafkaConfigs& configs) {

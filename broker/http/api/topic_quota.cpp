@@ -49,7 +49,7 @@ std::expected<wire::Quota, Failure> parse_quota(std::string_view value) {
       (member.name == "bytes" ? quota.bytes : quota.topics) = *number;
     }
   }
-  if (!quota.is_set()) { return refuse(R"(a quota needs bytes or topics; "quota":null removes it)"); }
+  if (!quota.is_set()) { return refuse("a quota needs bytes or topics"); }
   return quota;
 }
 

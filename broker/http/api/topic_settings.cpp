@@ -46,7 +46,7 @@ std::expected<wire::Setting, Failure> parse_slot(const SettingRow& row, const st
   if (word == "default") { return wire::Setting{}; }
   if (row.type == SettingRow::choice) {
     if (word == row.on || word == row.off) { return wire::Setting::of(word == row.on ? 1 : 0); }
-    return must_be(row, std::string(row.on) + ", " + std::string(row.off) + " or null, not " + values::quoted(text));
+    return must_be(row, std::string(row.on) + ", " + std::string(row.off) + " or default, not " + values::quoted(text));
   }
   const bool is_window = row.type == SettingRow::window;
   if (is_window && word == "forever") { return wire::Setting{.kind = Kind::forever}; }
@@ -56,8 +56,8 @@ std::expected<wire::Setting, Failure> parse_slot(const SettingRow& row, const st
                       : row.type == SettingRow::count ? values::parse_count(text, 1, kNumberEnd - 1)
                                                       : values::parse_age(text);
   if (number) { return wire::Setting{.kind = Kind::value, .value = *number}; }
-  return must_be(row, (is_window ? "retained, off, forever, or " : "off, or ") + number.error() +
-                          "; null means the broker's default");
+  return must_be(row,
+                 (is_window ? "retained, off, forever, or " : "off, or ") + number.error() + "; \"default\" resets it");
 }
 
 /// A text, an array of texts, or null for none. A single text may name several headers.
@@ -70,7 +70,7 @@ TextList texts_in(const SettingRow& row, std::string_view json) {
   if (!texts.empty()) { return texts; }
   const auto is_text = [](std::string_view element) { return json_kind(element) == JsonKind::string; };
   if (kind != JsonKind::array || !std::ranges::all_of(json_elements(json), is_text)) {
-    return must_be(row, "a string, an array of strings, or null");
+    return must_be(row, "a string or an array of strings");
   }
   for (const std::string_view element : json_elements(json)) { texts.push_back(json_unquoted(element)); }
   return texts;
@@ -106,7 +106,7 @@ SettingTaken take_setting(const SettingRow& row, std::string_view json, wire::To
     (row.type == SettingRow::places ? change.senders.id_from : change.senders.keep) = *std::move(texts);
   } else if (row.type == SettingRow::lines) {
     if (!parse_flag(row, text)) {
-      return must_be(row, "data, or null for lines in weir's own form, not " + values::quoted(text));
+      return must_be(row, "data, or events for lines in weir's own form, not " + values::quoted(text));
     }
     change.senders.lines = values::word(text) == row.on ? wire::LineForm::data : wire::LineForm::events;
   } else if (row.type == SettingRow::flag) {

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "broker/http/text/json_text.hpp"
@@ -28,10 +29,11 @@ std::string UncountedEffects::json() const {
       {"removal", "a removed topic loses its ids, claims, delayed events and Kafka's committed offsets"},
   });
   std::string json;
-  for (const Effect effect : effects_) {
-    const auto& [name, detail] = kTexts.at(std::to_underlying(effect));
+  const auto add = [&json](std::string_view name, std::string_view detail) {
     JsonObject(json += json.empty() ? '[' : ',').text("effect", name).text("detail", detail).end();
-  }
+  };
+  for (const Effect effect : effects_) { std::apply(add, kTexts.at(std::to_underlying(effect))); }
+  for (const auto& [name, detail] : of_configs_) { add(name, detail); }
   return json.empty() ? json : json + ']';
 }
 

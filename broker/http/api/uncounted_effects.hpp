@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "broker/http/api/topic_kafka_configs.hpp"
 #include "wire/topic.hpp"
 
 namespace weir::broker::http {
@@ -18,6 +20,7 @@ class UncountedEffects {
   void add_future(const wire::TopicSettings& after);
   void add_shorter_dedup() { effects_.insert(Effect::shorter_dedup); }
   void add_removal() { effects_.insert(Effect::removal); }
+  void add_of_configs(const std::vector<ConfigLoss>& losses) { of_configs_.append_range(losses); }
   /// An array; empty if there is no such effect.
   [[nodiscard]] std::string json() const;
 
@@ -25,6 +28,7 @@ class UncountedEffects {
   enum class Effect : std::uint8_t { compaction, expiry, shorter_dedup, expiry_ends_dedup, removal };
 
   std::set<Effect> effects_;
+  std::vector<ConfigLoss> of_configs_;
 };
 
 }  // namespace weir::broker::http

@@ -230,8 +230,12 @@ R"json({
     "duplicates": {"type": "integer", "description": "Dead letters that were replayed before."},
     "next": {"type": ["integer", "null"], "description": "Unless it is `null`, repeat the request with this `from` and the same `until`."}, "until": {"type": "integer"}
   }},
+  "Capacity": {"type": "array", "description": "What the change would take of tables that have a limit, if anything.", "items": {"type": "object", "required": ["of", "needs", "used", "limit"], "properties": {
+    "of": {"type": "string"}, "needs": {"type": "integer"}, "used": {"type": "integer"}, "limit": {"type": "integer"}
+  }}},
   "Foreseen": {"type": "object", "required": ["dry_run", "before", "after"], "properties": {
     "dry_run": {"const": true}, "before": {"type": ["object", "null"], "description": "The settings now."}, "after": {"type": "object"},
+    "capacity": {"$ref": "#/components/schemas/Capacity"},
     "passes": {"type": "object", "description": "Of a group: the `topic` and `offset` of an event that the added topics have before its place."},
     "drops": {"type": "object", "description": "Of a group: the same of an unfinished event that it would no longer read."}
   }},
@@ -317,6 +321,7 @@ R"json({
   "DryRun": {"type": "object", "required": ["dry_run", "topics", "events", "losses"], "properties": {
     "dry_run": {"const": true}, "topics": {"type": "integer"}, "events": {"type": "integer"},
     "before": {"type": ["object", "null"], "description": "Of a change: the settings now."}, "after": {"type": "object"},
+    "capacity": {"$ref": "#/components/schemas/Capacity"},
     "not_counted": {"type": "array", "description": "Further effects, if there are any.", "items": {"type": "object", "properties": {"effect": {"type": "string"}, "detail": {"type": "string"}}}},
     "losses": {"type": "array", "description": "Of the first 100 topics.", "items": {"type": "object", "properties": {"topic": {"type": "string"}, "events": {"type": "integer"}, "of": {"type": "integer"}, "removed": {"type": "boolean"}}}}
   }},

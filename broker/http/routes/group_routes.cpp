@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/core/features/kafka/kafka.hpp"
 #include "broker/core/names/topic.hpp"
@@ -61,8 +62,10 @@ Answer change(std::shared_ptr<Connection> connection, wire::GroupChange asked, s
 Answer foresee_declaration(std::shared_ptr<NetThread> thread, GroupPlan plan) {
   const auto refused = co_await thread->gateway().call(&ConsumerGroups::foresee, plan.change);
   if (refused) { co_return to_response(failure_of(*refused, Retry::safe)); }
+  const CapacityUses uses = co_await thread->gateway().call(&Admin::capacity_for_group, plan.change.group);
   Response response = json_response(plan_json(plan));
   response.is_dry_run = true;
+  add_capacity(response, uses);
   co_return response;
 }
 

@@ -122,8 +122,31 @@ std::optional<Token> stored_token(NetThread& thread, const std::string& name) {
   return found == table->end() ? std::nullopt : std::optional(found->second);
 }
 
+/// A token's text contains its name, so nobody could sign in with the digest of another one.
+std::expected<void, Failure> check_digest_is_new(const TokenTable& stored, const wire::TokenChange& change) {
+  for (const auto& [name, token] : stored) {
+    if (name == change.name || token.digest != change.digest) { continue; }
+    return std::unexpected(Failure{.kind = FailureKind::conflict,
+                                   .detail = "this is the digest of token '" + name +
+                                             "', whose text contains that name; a token cannot be renamed: make a new "
+                                             "one with `weir token generate " +
+                                             change.name + '`'});
+  }
+  return {};
+}
+
+/// Expired tokens make room for new ones.
+CapacityUse token_capacity(const TokenTable& stored) {
+  const auto is_valid = [now_ms = wall_clock_ms()](const auto& named) {
+    return named.second.expires_ms == 0 || named.second.expires_ms > now_ms;
+  };
+  return {.of = "tokens",
+          .used = static_cast<std::size_t>(std::count_if(stored.begin(), stored.end(), is_valid)),
+          .limit = wire::kTokensMax};
+}
+
 /// Without a digest, it compares only the settings.
-Response foresee_token(const TokenPut& put) {
+Response foresee_token(const TokenPut& put, const TokenTable& stored) {
   if (put.known && put.change.digest != wire::TokenDigest{} && !put.has_its_digest()) {
     return to_response(failure_of(token_exists(put.change.name), Retry::safe));
   }
@@ -133,6 +156,7 @@ Response foresee_token(const TokenPut& put) {
   object.raw("after", token_settings_json(put.after())).end();
   response.body += '\n';
   response.is_dry_run = true;
+  if (!put.known) { add_capacity(response, {token_capacity(stored)}); }
   return response;
 }
 
@@ -212,7 +236,13 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
   auto change = parse_token_put(*request, std::move(name), wall_clock_ms(), known ? known->expires_ms : 0);
   if (!change) { co_return to_response(change.error()); }
   TokenPut put{.change = *std::move(change), .known = known};
-  if (options->is_dry_run) { co_return foresee_token(put); }
+  const auto stored = thread->credentials().table();
+  if (request->caller && !known) {
+    if (const auto checked = check_digest_is_new(*stored, put.change); !checked) {
+      co_return to_response(checked.error());
+    }
+  }
+  if (options->is_dry_run) { co_return foresee_token(put, *stored); }
   if (put.changes_nothing()) { co_return json_response(token_json(put.change.name, *known, {}) + '\n'); }
   if (known && !put.has_its_digest()) { co_return to_response(failure_of(token_exists(put.change.name), Retry::safe)); }
   if (known) { put.change.action = wire::TokenAction::replace; }

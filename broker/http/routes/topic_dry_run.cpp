@@ -158,6 +158,16 @@ SettingsChange change_of_topic(const std::optional<TopicInfo>& known, const wire
                                      asked.kafka_configs ? KafkaConfigs::of(*asked.kafka_configs) : configs)};
 }
 
+/// The topic may be compacted before or after the change, as the defaults that it assumes may be set later.
+std::vector<ConfigLoss> losses_by_configs(const TopicInfo& topic, const wire::TopicChange& asked,
+                                          const Defaults& assumed, const NetThread& thread) {
+  const bool is_compacted = thread.senders().defaults.in_force(topic.name, topic.settings).compact == true ||
+                            assumed.in_force(topic.name, asked.applied_to(topic.settings)).compact == true;
+  if (!asked.kafka_configs || !is_compacted) { return {}; }
+  return config_losses(thread.kafka_configs()->of(topic.name), KafkaConfigs::of(*asked.kafka_configs),
+                       thread.limits().tombstones_ms);
+}
+
 Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, SettingsAfter settings_of,
                     UncountedEffects uncounted, std::optional<SettingsChange> change) {
   const RetentionLimits broker = thread->limits().retention;
@@ -215,6 +225,16 @@ std::expected<ChangeOptions, Failure> change_options(const Request& request, con
   return change_options(*query, limits);
 }
 
+void add_capacity(Response& response, const CapacityUses& uses) {
+  if (!response.is_dry_run || uses.empty()) { return; }
+  std::string json;
+  for (const CapacityUse& use : uses) {
+    JsonObject object(json += json.empty() ? '[' : ',');
+    object.text("of", use.of).number("needs", use.needs).number("used", use.used).number("limit", use.limit).end();
+  }
+  add_last_member(response.body, "capacity", json + ']');
+}
+
 Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,
                       std::vector<wire::TopicChange> assumed, std::uint32_t timeout_ms) {
   const auto passed = co_await pass_barrier(thread, timeout_ms);
@@ -243,6 +263,7 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
     const bool needs_topic = asked.action == wire::TopicAction::remove || asked.action == wire::TopicAction::change;
     if (!known && needs_topic) { co_return to_response(not_found("topic '" + asked.topic + "' not found")); }
     if (!known) { uncounted.add_future(defaults.in_force(asked.topic, asked.settings)); }
+    if (known) { uncounted.add_of_configs(losses_by_configs(*known, asked, defaults, *thread)); }
     change = change_of_topic(known, asked, *thread);
   }
   const auto shown = asked.action == wire::TopicAction::remove ? std::nullopt : std::optional(change);
@@ -253,7 +274,10 @@ Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked
                                                                    : thread->kafka_configs()->of(topic.name);
     return defaults.effective(topic.name, keeps_own ? topic.settings : asked.applied_to(topic.settings), configs);
   };
-  co_return co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted, shown);
+  const CapacityUses uses = co_await thread->gateway().call(&Admin::capacity_for_topic, asked, defaults);
+  Response response = co_await tally_losses(thread, Pattern::parse(asked.topic).value(), settings_of, uncounted, shown);
+  add_capacity(response, uses);
+  co_return response;
 }
 
 Answer dry_run_removal(std::shared_ptr<NetThread> thread, Pattern pattern, std::uint32_t timeout_ms) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/core/features/admin/capacity.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/http/message/query.hpp"
 #include "broker/http/routes/route.hpp"
@@ -23,6 +24,9 @@ struct ChangeOptions {
 [[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits);
 /// For a request that has no others.
 [[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits);
+
+/// Adds the member `capacity` to the response of any dry run, unless that has failed or there is no use.
+void add_capacity(Response& response, const CapacityUses& uses);
 
 /// For a change of one topic, or of the defaults of a pattern. `assumed`: changes of patterns that it takes as done.
 [[nodiscard]] Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/core/features/admin/admin.hpp"
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/topic_defaults.hpp"
@@ -323,8 +324,13 @@ Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest requ
   if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
+  if (pattern.empty()) {
+    const bool creates_topics = co_await thread->gateway().call(&Admin::creates_topics);
+    std::string json = all_defaults_json(thread->senders().defaults, request->caller) + '\n';
+    if (!creates_topics) { add_last_member(json, "auto_create", "false"); }
+    co_return json_response(std::move(json));
+  }
   const Defaults& defaults = thread->senders().defaults;
-  if (pattern.empty()) { co_return json_response(all_defaults_json(defaults, request->caller) + '\n'); }
   const Defaults::Row* const row = defaults.find(pattern);
   if (row == nullptr) { co_return to_response(not_found("the pattern '" + pattern + "' has no defaults")); }
   co_return json_response(defaults_json(pattern, row->settings, row->senders, row->quota) + '\n');
@@ -388,7 +394,7 @@ constexpr Operation kDefaultsOperation{
     .handle = defaults_route,
     .description = R"json({
   "summary": "List the defaults of patterns",
-  "responses": {"200": {"description": "Those that the caller may see, the most specific first.", "content": {"application/json": {"schema": {"type": "object", "required": ["defaults"], "properties": {"defaults": {"type": "array", "items": {"$ref": "#/components/schemas/Defaults"}}}}}}}}
+  "responses": {"200": {"description": "Those that the caller may see, the most specific first.", "content": {"application/json": {"schema": {"type": "object", "required": ["defaults"], "properties": {"defaults": {"type": "array", "items": {"$ref": "#/components/schemas/Defaults"}}, "auto_create": {"const": false, "description": "Only if publishing creates no topic."}}}}}}}
 })json",
 };
 

@@ -16,6 +16,18 @@ std::optional<wire::Refused> Admin::foresee(const wire::TopicChange& asked, cons
   return node_.state.topics().check_settings(asked, defaults);
 }
 
+CapacityUses Admin::capacity_for_topic(const wire::TopicChange& asked, const Defaults& after) const {
+  return topic_capacity(node_.state, asked, after);
+}
+
+CapacityUses Admin::capacity_for_group(const std::string& name) const {
+  return group_capacity(node_.state, name);
+}
+
+bool Admin::creates_topics() const {
+  return node_.self.config().topics_auto_create;
+}
+
 void Admin::change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done) {
   if (node_.changes.change(change, timeout_ms, std::move(done))) { node_.loop.settle(); }
 }

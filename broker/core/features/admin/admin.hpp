@@ -9,6 +9,7 @@
 #include <string>
 
 #include "broker/core/feature.hpp"
+#include "broker/core/features/admin/capacity.hpp"
 #include "broker/core/members/membership.hpp"
 #include "broker/core/ports/reading.hpp"
 #include "wire/outcome.hpp"
@@ -38,6 +39,10 @@ class Admin final : public Feature {
   [[nodiscard]] std::expected<void, ChangeRefusal> set_duty(Duty duty);
   /// Why a topic's partitions or expiry would be refused under these defaults.
   [[nodiscard]] std::optional<wire::Refused> foresee(const wire::TopicChange& asked, const Defaults& defaults) const;
+  [[nodiscard]] CapacityUses capacity_for_topic(const wire::TopicChange& asked, const Defaults& after) const;
+  [[nodiscard]] CapacityUses capacity_for_group(const std::string& name) const;
+  /// Whether the first event creates its topic.
+  [[nodiscard]] bool creates_topics() const;
   /// Returns up to `limit` (<= 1000) entries, starting at `from`; if that is 0, the last `limit` entries.
   void log_outline(raft::Index from, std::uint32_t limit,
                    std::move_only_function<void(std::expected<LogOutline, ReadError>)> done);

@@ -44,6 +44,7 @@ class Defaults {
   [[nodiscard]] const std::vector<Row>& rows() const { return *rows_; }
   /// With the plans, in the same order.
   [[nodiscard]] std::vector<const Row*> all() const;
+  [[nodiscard]] std::size_t plan_count() const { return plans_.size(); }
   [[nodiscard]] bool empty() const { return rows_->empty() && plans_.empty(); }
   /// Null if this pattern has no defaults.
   [[nodiscard]] const Row* find(std::string_view pattern) const;
