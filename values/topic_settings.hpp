@@ -26,6 +26,9 @@ struct TopicSetting {
     flag,
     configs
   };
+  /// What a change can cost. Every row must say it, and `weir apply` asks for consent by it. A dry run must name the
+  /// losses of one that `ends_data`; of `kafka_configs`, each config has a row that does so.
+  enum Risk : std::uint8_t { harmless, ends_data, moves_keys };
   /// Who can have it. Inherited: a pattern too, and its topics get that value unless they set their own.
   enum Scope : std::uint8_t { inherited, topic, pattern };
   /// What a PUT does if it omits the setting. A new one stays, as programs that do not know it must not reset it.
@@ -41,6 +44,7 @@ struct TopicSetting {
 
   std::string_view name;  ///< `retention.age` is nested in JSON
   Type type;
+  Risk risk;
   std::uint16_t level;  ///< the wire::Level that a change of it needs
   Scope scope = inherited;
   OnPut on_put = stays;
@@ -60,53 +64,105 @@ struct TopicSetting {
 /// In the order of responses.
 inline constexpr auto kTopicSettings = [] {
   using enum TopicSetting::Type;
+  using enum TopicSetting::Risk;
   using enum TopicSetting::Scope;
   using enum TopicSetting::OnPut;
   return std::to_array<TopicSetting>({
       {.name = "retention.age",
        .type = age,
+       .risk = ends_data,
        .level = 1,
        .on_put = resets,
        .slot = 0,
        .fields = {.entry = 2, .state = 19}},
       {.name = "retention.bytes",
        .type = size,
+       .risk = ends_data,
        .level = 1,
        .on_put = resets,
        .slot = 1,
        .fields = {.entry = 3, .state = 20}},
       {.name = "retention.count",
        .type = count,
+       .risk = ends_data,
        .level = 1,
        .on_put = resets,
        .slot = 2,
        .fields = {.entry = 4, .state = 21}},
-      {.name = "dedup", .type = window, .level = 1, .on_put = resets, .slot = 3, .fields = {.entry = 5, .state = 22}},
+      {.name = "dedup",
+       .type = window,
+       .risk = ends_data,
+       .level = 1,
+       .on_put = resets,
+       .slot = 3,
+       .fields = {.entry = 5, .state = 22}},
       {.name = "compact",
        .type = boolean,
+       .risk = ends_data,
        .level = 5,
        .on_put = resets,
        .slot = 4,
        .fields = {.entry = 11, .answer = 10, .state = 23}},
-      {.name = "expire", .type = age, .level = 6, .slot = 6, .fields = {.entry = 17, .answer = 13, .state = 25}},
+      {.name = "expire",
+       .type = age,
+       .risk = ends_data,
+       .level = 6,
+       .slot = 6,
+       .fields = {.entry = 17, .answer = 13, .state = 25}},
       {.name = "copied_ids",
        .type = choice,
+       .risk = harmless,
        .level = 6,
        .slot = 5,
        .on = "keep",
        .off = "ignore",
        .fields = {.entry = 15, .answer = 12, .state = 24}},
-      {.name = "lines", .type = lines, .level = 4, .on_put = resets, .on = "data", .off = "events"},
-      {.name = "id_from", .type = places, .level = 4, .on_put = resets},
-      {.name = "keep", .type = headers, .level = 4, .on_put = resets},
-      {.name = "id_reuse", .type = flag, .level = 5, .on_put = resets, .slot = 1, .on = "duplicate", .off = "refuse"},
-      {.name = "status", .type = flag, .level = 5, .on_put = resets, .slot = 2, .on = "200", .off = "exact"},
-      {.name = "body", .type = flag, .level = 5, .on_put = resets, .slot = 4, .on = "verbatim", .off = "guess"},
-      {.name = "query", .type = flag, .level = 5, .on_put = resets, .slot = 8, .on = "ignore", .off = "check"},
-      {.name = "id_join", .type = flag, .level = 7, .on_put = resets, .slot = 16, .on = "escaped", .off = "plain"},
-      {.name = "partitions", .type = partitions, .level = 5, .scope = topic},
-      {.name = "kafka_configs", .type = configs, .level = 6, .scope = topic},
-      {.name = "quota", .type = quota, .level = 6, .scope = pattern},
+      {.name = "lines", .type = lines, .risk = harmless, .level = 4, .on_put = resets, .on = "data", .off = "events"},
+      {.name = "id_from", .type = places, .risk = harmless, .level = 4, .on_put = resets},
+      {.name = "keep", .type = headers, .risk = harmless, .level = 4, .on_put = resets},
+      {.name = "id_reuse",
+       .type = flag,
+       .risk = harmless,
+       .level = 5,
+       .on_put = resets,
+       .slot = 1,
+       .on = "duplicate",
+       .off = "refuse"},
+      {.name = "status",
+       .type = flag,
+       .risk = harmless,
+       .level = 5,
+       .on_put = resets,
+       .slot = 2,
+       .on = "200",
+       .off = "exact"},
+      {.name = "body",
+       .type = flag,
+       .risk = harmless,
+       .level = 5,
+       .on_put = resets,
+       .slot = 4,
+       .on = "verbatim",
+       .off = "guess"},
+      {.name = "query",
+       .type = flag,
+       .risk = harmless,
+       .level = 5,
+       .on_put = resets,
+       .slot = 8,
+       .on = "ignore",
+       .off = "check"},
+      {.name = "id_join",
+       .type = flag,
+       .risk = harmless,
+       .level = 7,
+       .on_put = resets,
+       .slot = 16,
+       .on = "escaped",
+       .off = "plain"},
+      {.name = "partitions", .type = partitions, .risk = moves_keys, .level = 5, .scope = topic},
+      {.name = "kafka_configs", .type = configs, .risk = ends_data, .level = 6, .scope = topic},
+      {.name = "quota", .type = quota, .risk = harmless, .level = 6, .scope = pattern},
   });
 }();
 

@@ -3,16 +3,23 @@
 #include <CLI/App.hpp>
 #include <CLI/Config.hpp>
 #include <CLI/Formatter.hpp>
+#include <algorithm>
 #include <array>
 #include <boost/json/serialize.hpp>
+#include <format>
 #include <memory>
+#include <ranges>
+#include <set>
 #include <utility>
 
+#include "clients/cli/apply/capacity.hpp"
 #include "clients/cli/apply/declaration_file.hpp"
+#include "clients/cli/apply/lists.hpp"
+#include "clients/cli/apply/lockout.hpp"
 #include "clients/cli/apply/rollout.hpp"
+#include "clients/cli/base/kafka_names.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_fields.hpp"
-#include "clients/cpp/text.hpp"
 #include "values/secret.hpp"
 
 namespace weir::cli {
@@ -21,9 +28,12 @@ namespace {
 struct ApplyOptions {
   std::string file;
   bool is_dry_run = false;
+  bool checks = false;
   bool accepts_losses = false;
   bool creates_tokens = false;
   bool prints = false;
+
+  [[nodiscard]] bool changes_nothing() const { return is_dry_run || checks; }
 };
 
 ExitCode report_fault(const ApplyOptions& options, const FileFault& fault) {
@@ -63,16 +73,18 @@ std::string value_text(const boost::json::value& value) {
   return escape(value.is_string() ? std::string(value.get_string()) : boost::json::serialize(value));
 }
 
-std::string result_line(const PlannedChange& change, Format format) {
+std::string result_line(const ApplyOptions& options, const PlannedChange& change, Format format) {
   const char* const result = !change.before ? "created" : change.changes() ? "changed" : "unchanged";
   const boost::json::object changed = differences(change);
   if (format != Format::table) {
     boost::json::object object{
         {"kind", kind_name(change.declared.kind)}, {"name", change.declared.name}, {"result", result}};
     if (!changed.empty()) { object["changes"] = changed; }
+    if (options.changes_nothing()) { object["dry_run"] = true; }
     return boost::json::serialize(object) + '\n';
   }
-  std::string line = change.declared.title() + ' ' + result;
+  std::string line =
+      change.declared.title() + (options.changes_nothing() && change.changes() ? " would be " : " ") + result;
   for (const char* separator = " "; const auto& setting : changed) {
     line.append(std::exchange(separator, "; ")).append(setting.key().data(), setting.key().size()).append(": ");
     line.append(value_text(setting.value().at("old"))).append(" -> ").append(value_text(setting.value().at("new")));
@@ -98,6 +110,45 @@ bool has_consent(const ApplyOptions& options, const std::vector<PlannedChange>& 
   return false;
 }
 
+/// The topics that the file names anywhere.
+std::vector<std::string> topics_named(const std::vector<PlannedChange>& plan) {
+  std::vector<std::string> names;
+  for (const PlannedChange& change : plan) {
+    if (change.declared.kind == DeclaredKind::topic) { names.push_back(change.declared.name); }
+    names.append_range(client::texts_from(change.after, "patterns"));
+    names.append_range(client::texts_from(change.after, "allow") | std::views::transform(topic_in_right));
+    if (auto topic = client::json_text(change.after, "dead_letter")) { names.push_back(*std::move(topic)); }
+  }
+  return names;
+}
+
+/// A token that has left the file stays valid, and such a group goes on holding its place. Only admins see tokens.
+client::Result<void> tell_of_undeclared(client::Client& broker, const std::vector<PlannedChange>& plan) {
+  constexpr std::size_t kNamesMax = 100;
+  for (const ApiList& list : {kGroupList, kTokenList}) {
+    std::set<std::string> names;
+    auto listed = for_each_listed(broker, list, [&names](const Declaration& stored) { names.insert(stored.name); });
+    if (!listed && !listed.error().is_forbidden()) { return listed; }
+    for (const PlannedChange& change : plan) {
+      if (change.declared.kind == list.kind) { names.erase(change.declared.name); }
+    }
+    if (names.empty()) { continue; }
+    std::string text;
+    for (const std::string& name : names | std::views::take(kNamesMax)) { text.append(" ").append(name); }
+    if (names.size() > kNamesMax) { text += std::format(", and {} more", names.size() - kNamesMax); }
+    say(std::format("weir: these {}s are not in the file, and stay:{}", kind_name(list.kind), text));
+  }
+  return {};
+}
+
+/// Makes all checks that the dry runs have left. Returns the name of the caller's own token, if the changes need it.
+client::Result<std::string> review(client::Client& broker, const std::vector<PlannedChange>& plan) {
+  tell_of_kafka_names(broker, topics_named(plan));
+  return tell_of_undeclared(broker, plan).and_then([&] { return check_capacity(broker, plan); }).and_then([&] {
+    return check_tokens(broker, plan);
+  });
+}
+
 ExitCode run_apply(const ApplyOptions& options, const Invocation& invocation) {
   auto declarations = read_declarations(options.file);
   if (!declarations) { return report_fault(options, declarations.error()); }
@@ -110,69 +161,44 @@ ExitCode run_apply(const ApplyOptions& options, const Invocation& invocation) {
   if (!plan) { return report_failure(options, std::move(plan.error())); }
   const auto print_results = [&] {
     for (const PlannedChange& change : *plan) {
-      if (options.is_dry_run || change.is_done || !change.changes()) {
-        print_data(result_line(change, invocation.output()));
+      if (options.changes_nothing() || change.is_done || !change.changes()) {
+        print_data(result_line(options, change, invocation.output()));
       }
     }
   };
-  if (options.is_dry_run) { print_results(); }
-  if (!has_consent(options, *plan)) { return ExitCode::refused; }
-  const auto own_token = check_tokens(pool.client(), *plan);
+  if (options.changes_nothing()) { print_results(); }
+  const auto own_token = review(pool.client(), *plan);
   if (!own_token) { return report(own_token.error()); }
-  if (options.is_dry_run) { return ExitCode::ok; }
+  if (!has_consent(options, *plan)) { return ExitCode::refused; }
+  if (options.checks && std::ranges::any_of(*plan, &PlannedChange::changes)) {
+    return refuse("the cluster differs from the file");
+  }
+  if (options.changes_nothing()) { return ExitCode::ok; }
   auto failure = roll_out(pool, *plan, *own_token);
   print_results();
   if (!failure) { return ExitCode::ok; }
-  failure->error.text += "; the file is applied in part: run this again";
+  const bool would_recur = failure->error.code == client::errc::refused;
+  failure->error.text +=
+      std::format("; the file is applied in part: {}run this again", would_recur ? "remove that cause, and " : "");
   return report_failure(options, *std::move(failure));
 }
 
-/// One of the API's lists.
-struct PrintedList {
-  DeclaredKind kind;
-  std::string_view target;
-  std::string_view member;  ///< the array
-  std::string_view name;    ///< of an element
-};
-
-client::Result<void> append_list(std::string& file, client::Client& broker, const PrintedList& list) {
-  std::string after;
-  do {
-    std::string target(list.target);
-    if (!after.empty()) { client::add_parameter(target, "after", after); }
-    const auto response = broker.get(target, "application/json");
-    if (!response) { return std::unexpected(response.error()); }
-    const auto page = client::json_object(response->body);
-    if (!page || !page->contains(list.member)) { return client::not_a("a list", response->body); }
-    for (const auto& row :
-         client::list_from(*page, list.member, [](const boost::json::object& each) { return each; })) {
-      const Declaration declared{
-          .kind = list.kind,
-          .name = client::text_or(row, list.name),
-          .members = settings_in(list.kind, row.contains("settings") ? client::object_from(row, "settings") : row)};
-      const bool is_left_out =
-          client::text_or(row, "kind") == "kafka" || (declared.members.empty() && !declared.is_pattern());
-      if (!is_left_out) { file.append(file.empty() ? "" : "\n").append(declaration_text(declared)); }
-    }
-    after = client::text_or(*page, "next_after");
-  } while (!after.empty());
-  return {};
-}
-
 ExitCode run_print(const Invocation& invocation) {
-  constexpr std::array kLists{
-      PrintedList{DeclaredKind::topic, "/v1/defaults", "defaults", "pattern"},
-      PrintedList{DeclaredKind::topic, "/v1/topics?limit=10000&consistency=linear", "topics", "topic"},
-      PrintedList{DeclaredKind::group, "/v1/groups", "groups", "group"},
-      PrintedList{DeclaredKind::token, "/v1/tokens", "tokens", "name"}};
   const auto settings = client_options(invocation);
   if (!settings) { return report(settings.error()); }
   client::Client broker(*settings);
+  const auto defaults = get_object(broker, kPatternList.target);
+  if (!defaults) { return report(defaults.error()); }
+  // Where publishing creates them, topics without settings are data, and there may be millions.
+  const bool needs_every_topic = client::json_bool(*defaults, "auto_create") == false;
   std::string file;
-  for (const PrintedList& list : kLists) {
-    const auto appended = append_list(file, broker, list);
-    if (appended) { continue; }
-    if (list.kind != DeclaredKind::token || !appended.error().is_forbidden()) { return report(appended.error()); }
+  for (const ApiList& list : {kPatternList, kTopicList, kGroupList, kTokenList}) {
+    const auto listed = for_each_listed(broker, list, [&](const Declaration& stored) {
+      if (stored.members.empty() && !stored.is_pattern() && !needs_every_topic) { return; }
+      file.append(file.empty() ? "" : "\n").append(declaration_text(stored));
+    });
+    if (listed) { continue; }
+    if (list.kind != DeclaredKind::token || !listed.error().is_forbidden()) { return report(listed.error()); }
     say("weir: tokens are left out, as only an admin may list them");
   }
   print_data(file);
@@ -186,9 +212,12 @@ void add_apply(CLI::App& root, Invocation& invocation) {
   auto* const verb =
       root.add_subcommand("apply", "Create and change the topics, groups and tokens that a file declares");
   const std::array others{
-      verb->add_option("FILE", options->file, "A TOML file; '-' is standard input")->check(check_not_empty, "", ""),
+      verb->add_option("FILE", options->file, "A file in TOML 1.0; '-' is standard input")
+          ->check(check_not_empty, "", ""),
       verb->add_flag("--dry-run", options->is_dry_run, "Change nothing; show what would change"),
-      verb->add_flag("--yes", options->accepts_losses, "Also make changes that delete events or ids, or skip events"),
+      verb->add_flag("--check", options->checks, "As --dry-run, and exit with 1 if anything would change"),
+      verb->add_flag("--yes", options->accepts_losses,
+                     "Also make changes that delete events or ids, skip events, or add partitions"),
       verb->add_flag("--create-tokens", options->creates_tokens, "Also create tokens that are missing")};
   auto* const print = verb->add_flag("--print", options->prints, "Write such a file for the cluster");
   for (CLI::Option* const other : others) { print->excludes(other); }

@@ -1,5 +1,7 @@
 #include "clients/cli/apply/declaration_file.hpp"
 
+#include "values/toml_nesting.hpp"
+
 #define TOML_EXCEPTIONS 0
 #include <toml++/toml.h>
 
@@ -112,7 +114,8 @@ std::unexpected<FileFault> unknown_member(const Declaration& declared, const std
   for (const DeclaredMember& member : members_of(declared.kind)) {
     known.append(known.empty() ? "" : ", ").append(member.name);
   }
-  const std::string hint = node.is_table() ? "; a name with a dot needs quotes" : "";
+  const std::string hint =
+      node.is_table() ? R"(; a name with a dot needs quotes, and Kafka's topic a.b is "a/b" here)" : "";
   return fault_at(line_of(key), declared.title() + " has the unknown member " + values::quoted(name) + hint +
                                     "; the known ones are " + known);
 }
@@ -153,6 +156,10 @@ Checked check_declaration(const Declaration& declared) {
       members.contains("pattern") == !client::texts_from(members, "patterns").empty()) {
     return fault_of("patterns", declared.title() + R"( needs either patterns = ["orders/**"] or one pattern)");
   }
+  if (members.contains("max_deliveries") != members.contains("dead_letter")) {
+    return fault_of(members.contains("dead_letter") ? "dead_letter" : "max_deliveries",
+                    declared.title() + " needs both max_deliveries and dead_letter, or neither");
+  }
   if (declared.kind == DeclaredKind::token && client::texts_from(members, "allow").empty()) {
     return fault_of("allow", declared.title() + R"( needs its rights, such as allow = ["sub:orders/**"])");
   }
@@ -182,6 +189,7 @@ std::string canonical_topic(std::string_view name) {
 
 Checked take_section(std::vector<Declaration>& all, DeclaredKind kind, const toml::table& section) {
   std::set<std::string> patterns;
+  std::set<std::string> digests;
   for (const auto& [key, node] : section) {
     Declaration declared{.kind = kind,
                          .name = kind == DeclaredKind::topic ? canonical_topic(key.str()) : std::string(key.str()),
@@ -198,6 +206,12 @@ Checked take_section(std::vector<Declaration>& all, DeclaredKind kind, const tom
     }
     if (Checked taken = take_members(declared, "", *node.as_table()); !taken) { return taken; }
     if (Checked checked = check_declaration(declared); !checked) { return checked; }
+    const auto digest = client::json_text(declared.members, "digest");
+    if (digest && !digests.insert(values::lower(*digest)).second) {
+      return fault_at(declared.line, declared.title() +
+                                         " has the digest of another token; each name needs its own, from `weir token "
+                                         "generate NAME`");
+    }
     all.push_back(std::move(declared));
   }
   return {};
@@ -234,6 +248,9 @@ std::expected<std::vector<Declaration>, FileFault> read_declarations(const std::
   if (!bytes) { return std::unexpected(bytes.error()); }
   const auto text = values::as_utf8(*bytes);
   if (!text) { return fault_at(0, text.error()); }
+  if (const auto line = values::overly_nested_line(*text)) {
+    return fault_at(*line, std::string(values::kTooManyDots));
+  }
   const toml::parse_result parsed = toml::parse(*text);
   if (!parsed) { return fault_at(parsed.error().source().begin.line, std::string(parsed.error().description())); }
   constexpr std::array kKinds{DeclaredKind::topic, DeclaredKind::group, DeclaredKind::token};

@@ -1,14 +1,11 @@
 #include "clients/cli/apply/plan.hpp"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/text.hpp"
-#include "values/secret.hpp"
-#include "values/typed.hpp"
 
 namespace weir::cli {
 namespace {
@@ -54,6 +51,30 @@ PlanFailure failure_of(client::Client& broker, const Declaration& declared, clie
 std::string event_text(const json::object& event) {
   return client::text_or(event, "topic") + ", such as offset " +
          std::to_string(client::json_u64(event, "offset").value_or(0));
+}
+
+TableUse table_use_from(const json::object& row) {
+  return {.of = client::text_or(row, "of"),
+          .needs = client::json_u64(row, "needs").value_or(0),
+          .used = client::json_u64(row, "used").value_or(0),
+          .limit = client::json_u64(row, "limit").value_or(0)};
+}
+
+bool changes_setting(const PlannedChange& change, std::string_view name) {
+  const auto value_in = [name](const json::object& settings) {
+    return settings.contains(name) ? settings.at(name) : json::value();
+  };
+  return (change.before ? value_in(*change.before) : json::value()) != value_in(change.after);
+}
+
+/// No dry run counts these, as nothing is deleted.
+void add_moved_keys(PlannedChange& change) {
+  for (const values::TopicSetting& row : values::kTopicSettings) {
+    if (row.risk == values::TopicSetting::moves_keys && change.before && changes_setting(change, row.name)) {
+      change.losses.push_back("a change of " + std::string(row.name) +
+                              " sends keys to other partitions than their earlier events, and cannot be undone");
+    }
+  }
 }
 
 /// Plans all changes as if the file's patterns had their new lifetimes already, as a topic that inherits a limit may
@@ -120,6 +141,8 @@ class Planner {
     change.after = settings_in(declared.kind, client::object_from(*found, "after"));
     change.passes_events = found->contains("passes");
     change.losses = change.changes() ? losses_in(*found, declared) : std::vector<std::string>();
+    add_moved_keys(change);
+    change.uses = client::list_from(*found, "capacity", table_use_from);
     return {};
   }
 
@@ -160,23 +183,10 @@ class Planner {
   std::set<std::string> counted_;  ///< topics whose own change says what they lose
 };
 
-Result<json::object> get_object(client::Client& broker, std::string_view target) {
-  const auto response = broker.get(target, "application/json");
-  if (!response) { return std::unexpected(response.error()); }
-  auto object = client::json_object(response->body);
-  if (!object) { return client::not_a("an object", response->body); }
-  return *std::move(object);
-}
-
 }  // namespace
 
 bool PlannedChange::changes_lifetimes() const {
-  const json::object known = before.value_or(json::object{});
-  const auto value_in = [](const json::object& settings, std::string_view name) {
-    return settings.contains(name) ? settings.at(name) : json::value();
-  };
-  return std::ranges::any_of(kLifetimeSettings,
-                             [&](std::string_view name) { return value_in(known, name) != value_in(after, name); });
+  return std::ranges::any_of(kLifetimeSettings, [this](std::string_view name) { return changes_setting(*this, name); });
 }
 
 std::expected<std::vector<PlannedChange>, PlanFailure> plan_changes(RequestPool& pool, std::vector<Declaration> all) {
@@ -194,43 +204,6 @@ std::expected<std::vector<PlannedChange>, PlanFailure> plan_changes(RequestPool&
                                        .line = declared.line});
   }
   return plan;
-}
-
-bool is_lasting_admin(const json::object& settings) {
-  return !settings.contains("expires") && std::ranges::count(client::texts_from(settings, "allow"), "admin") > 0;
-}
-
-Result<std::string> check_tokens(client::Client& broker, const std::vector<PlannedChange>& plan) {
-  std::vector<const PlannedChange*> changes;
-  for (const PlannedChange& change : plan) {
-    if (change.declared.kind == DeclaredKind::token && change.changes()) { changes.push_back(&change); }
-  }
-  if (changes.empty()) { return std::string(); }
-  const auto session = get_object(broker, "/v1/session");
-  const auto stored = session ? get_object(broker, "/v1/tokens") : session;
-  if (!stored) { return std::unexpected(stored.error()); }
-  std::map<std::string, bool> admins;
-  for (const json::object& token : client::list_from(*stored, "tokens", [](const json::object& row) { return row; })) {
-    admins[client::text_or(token, "name")] = is_lasting_admin(settings_in(DeclaredKind::token, token));
-  }
-  for (const PlannedChange* const change : changes) { admins[change->declared.name] = is_lasting_admin(change->after); }
-  if (std::ranges::none_of(admins, [](const auto& token) { return token.second; })) {
-    return client::failure(client::errc::refused,
-                           "the cluster must store an admin token that never expires, and that of a token file does "
-                           "not count; declare one; nothing was changed");
-  }
-  if (const auto own = client::json_text(*session, "name")) { return *own; }
-  // The first token closes the cluster, so the requests after it need that one.
-  const std::string digest = values::to_text(values::sha256(broker.options().token));
-  const auto first = std::ranges::find_if(changes, [&digest](const PlannedChange* change) {
-    return is_lasting_admin(change->after) &&
-           values::lower(client::text_or(change->declared.members, "digest")) == digest;
-  });
-  if (first != changes.end()) { return (*first)->declared.name; }
-  if (changes.size() == 1) { return std::string(); }
-  return client::failure(client::errc::refused,
-                         "after its first token, the cluster takes no request without one; run this with the token of "
-                         "a declared admin, in WEIR_TOKEN or --token-file; nothing was changed");
 }
 
 }  // namespace weir::cli

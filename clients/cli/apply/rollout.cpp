@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include "clients/cli/apply/lockout.hpp"
 #include "clients/cpp/json_fields.hpp"
 
 namespace weir::cli {
@@ -42,6 +43,12 @@ client::Result<void> put_declared(client::Client& broker, PlannedChange& change)
 client::Result<void> put_new_values(client::Client& broker, PlannedChange& change) {
   boost::json::object members = change.declared.members;
   if (client::json_bool(members, "compact") == false) { members.erase("compact"); }
+  // Like `compact = false`, this policy uncovers the retention of patterns.
+  const bool had_policy =
+      change.before && client::object_from(*change.before, "kafka_configs").contains("cleanup.policy");
+  if (auto* const configs = members.if_contains("kafka_configs"); configs != nullptr && !had_policy) {
+    configs->as_object().erase("cleanup.policy");
+  }
   for (const std::string_view name : kLifetimeSettings) {
     const auto* const old = change.before ? client::json_at(*change.before, name) : nullptr;
     if (old != nullptr) { members.emplace(name, *old); }

@@ -20,7 +20,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[3]
 sys.path[:0] = [str(ROOT / "tests/support"), str(ROOT / "clients/python")]
 import weir  # noqa: E402  (the path comes first)
-from cluster import TIME_FACTOR, Cluster, binary, wait_until  # noqa: E402
+from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, free_ports, wait_until  # noqa: E402
 from command_case import CommandCase  # noqa: E402
 from secrets_in_output import new_token  # noqa: E402
 
@@ -105,8 +105,8 @@ class Files(ApplyCase):
         before = self.printed()
         dry = self.apply(text, "--dry-run", "--create-tokens")
         self.assertEqual(self.printed(), before)
-        self.assertEqual(self.apply(text, "--create-tokens"), dry)
-        self.assertEqual(dry[0].splitlines()[:2], ["topic all/één created", "topic all/*/x created"])
+        self.assertEqual(self.apply(text, "--create-tokens"), (dry[0].replace(" would be ", " "), dry[1]))
+        self.assertEqual(dry[0].splitlines()[:2], ["topic all/één would be created", "topic all/*/x would be created"])
         self.assertEqual(self.results(text), ["unchanged"] * 4)
         self.assertEqual(set(self.results(self.printed())), {"unchanged"})
         self.assertEqual(len(tomllib.loads(self.printed())["topics"]["all/één"]), 15)
@@ -142,11 +142,19 @@ class Files(ApplyCase):
             (4, f"[tokens.a]\nallow = ['all']\ndigest = '{'1' * 64}'"),
             (5, "[tokens.a]\nallow = ['metrics']\nexpires = '90d'"),
             (5, f"[tokens.a]\nallow = ['metrics']\ndigest = '{token}'"),
+            (5, f"[tokens.a]\nallow = ['metrics']\nexpires = 2001-01-01\ndigest = '{'1' * 64}'"),
+            (5, "[groups.a]\npatterns = ['a']\nmax_deliveries = 5"),
+            (4, "[topics.a]\ncopied_ids = 'yes'"),
+            (4, "[topics.a]\nlines = 'json'"),
+            (4, "[topics.'a/*']\nquota = {}"),
+            (4, "[topics.a]\n" + "a." * 100_000 + "a = 1"),
+            (4, "[topics.a]\na = " + "{a=" * 200 + "1" + "}" * 200),
             (3, f"[tokens.{token}]\nallow = ['metrics']"),
         ]:
             output, message = self.apply(f"[topics.first]\ndedup = '1h'\n{wrong}\n", "--create-tokens", code=2)
             self.assertRegex(output + message, rf"\Aweir: standard input line {line}: ", wrong)
             self.assertNotIn(token[-20:], message)
+            self.assertNotRegex(message, "null|duration such as 12h", "a file can have neither")
         self.assertEqual(self.printed(), before)
 
     def test_what_the_cluster_would_refuse_changes_nothing(self):
@@ -169,7 +177,8 @@ class Files(ApplyCase):
         self.apply(text)
         for saved in "\ufeff" + text, text.replace("\n", "\r\n") + "\r\n", text.replace('"', "'") + "\n\n":
             self.assertEqual(self.results(saved), ["unchanged"] * 2)
-        self.assertEqual(self.apply("\n"), ("", "weir: the file declares nothing\n"))
+        output, message = self.apply("\n")
+        self.assertEqual((output, message.splitlines()[0]), ("", "weir: the file declares nothing"))
         file = self.cluster.folder / "wide.toml"
         file.write_text(text, encoding="utf-16")
         self.assertIn("UTF-8", self.weir_error("apply", str(file), code=2))
@@ -181,14 +190,14 @@ class Files(ApplyCase):
         self.assertIn("topic both/a: deletes 2 events", self.apply(text, code=1)[1])
         # The reverse: alone, the pattern would delete them.
         self.apply("[topics.'both/a']")
-        self.assertEqual(self.apply(f"{text}retention.count = 3")[1], "")
+        self.assertNotIn("deletes", self.apply(f"{text}retention.count = 3")[1])
         self.pass_retention()
         self.assertEqual(self.get("/v1/topics/both/a")["events"], 3)
 
     def test_a_topic_gets_partitions_as_its_pattern_stops_expiring(self):
         self.apply("[topics.'ending/*']\nexpire = '1h'\n[topics.'ending/a']")
         text = "[topics.'ending/a']\npartitions = 2\nretention.age = '1d'\n[topics.'ending/*']"
-        self.assertEqual(self.results(text) + self.results(text), ["changed"] * 2 + ["unchanged"] * 2)
+        self.assertEqual(self.results(text, "--yes") + self.results(text), ["changed"] * 2 + ["unchanged"] * 2)
 
     def test_two_machines_apply_one_file_at_once(self):
         declared = {("topics", f"twice/{n}"): {"dedup": "1h"} for n in range(40)}
@@ -198,10 +207,166 @@ class Files(ApplyCase):
             list(pool.map(lambda _: self.apply(toml_of(declared), "--create-tokens"), range(2)))
         self.assertEqual(set(self.results(toml_of(declared))), {"unchanged"})
 
+    def test_a_kafka_config_that_keeps_history_is_lowered_only_with_consent(self):
+        table = "[topics.lagged]\ncompact = true\n"
+        lag, tombstones = "kafka_configs.min.compaction.lag.ms = ", "kafka_configs.delete.retention.ms = "
+        kept = f"{table}{lag}604800000\n{tombstones}604800000\n"
+        self.apply(kept)
+        for lower, name in [
+            (f"{table}{tombstones}604800000", "min.compaction.lag.ms"),
+            (f"{table}{tombstones}604800000\n{lag}1000", "min.compaction.lag.ms"),
+            (f"{table}{lag}604800000", "delete.retention.ms"),
+        ]:
+            self.assertRegex(self.apply(lower, code=1)[1], f"(?s)topic lagged: a lower {name}.*needs --yes")
+        self.assertEqual(self.results(kept), ["unchanged"])
+        longer = kept.replace("604800000", "704800000") + "kafka_configs.max.message.bytes = 1000"
+        self.assertEqual(self.results(longer) + self.results(table, "--yes"), ["changed"] * 2)
+
+    def test_more_partitions_need_consent(self):
+        self.apply("[topics.spread]\npartitions = 2")
+        self.assertRegex(self.apply("[topics.spread]\npartitions = 3", code=1)[1], "(?s)sends keys to other.*--yes")
+        self.assertEqual(
+            self.results("[topics.spread]") + self.results("[topics.spread]\npartitions = 2"), ["unchanged"] * 2
+        )
+        self.assertEqual(self.results("[topics.spread]\npartitions = 3", "--yes"), ["changed"])
+
+    def test_a_check_fails_while_the_cluster_differs(self):
+        text = "[topics.drift]\ndedup = '1h'"
+        self.assertEqual(self.apply(text, "--check", code=1)[0], "topic drift would be created\n")
+        self.apply(text)
+        self.assertEqual(self.apply(text, "--check")[0], "topic drift unchanged\n")
+        self.weir("topic", "set", "drift", "--dedup", "30m")
+        self.assertEqual(self.apply(text, "--check", code=1)[0], "topic drift would be changed dedup: 30m -> 1h\n")
+        self.assertIs(json.loads(self.apply(text, "--dry-run", "-o", "json")[0])["dry_run"], True)
+        self.assertEqual(self.get("/v1/topics/drift")["settings"]["dedup"], "30m")
+
+    def test_tokens_and_groups_that_have_left_the_file_are_named(self):
+        text = "[groups.left]\npattern = 'a'\n[tokens.left]\nallow = ['metrics']\n"
+        text += f"digest = '{digest_of(new_token('left'))}'"
+        self.assertNotIn("left", self.apply(text, "--create-tokens")[1])
+        self.assertRegex(self.apply("[topics.a]")[1], r"groups are not in the file.* left\b.*\n.*tokens .* left\b")
+
     def test_a_token_is_made_offline(self):
         made = json.loads(self.weir("token", "generate", "offline", "-o", "json"))
         self.assertEqual(made["digest"], digest_of(made["token"]))
         self.assertNotIn("offline", self.printed())
+
+
+class OwnBroker(ApplyCase):
+    def start(self, *options: str) -> None:
+        self.cluster = self.enterContext(Cluster(1, start=False))
+        self.broker = self.cluster["n1"]
+        self.broker.extra = [*self.broker.extra, *options]
+        self.cluster.start_all()
+        self.cluster.wait_for_leader()
+        self.cluster.wait_for_level()
+
+
+class Lockouts(OwnBroker):
+    def setUp(self):
+        self.start()
+        self.admin = new_token("ops")
+
+    def declare(self, *tokens: tuple[str, str, str], code: int = 0) -> str:
+        """Takes the name, the right and the text of each."""
+        declared = {("tokens", name): {"allow": [right], "digest": digest_of(text)} for name, right, text in tokens}
+        return self.apply(toml_of(declared), "--create-tokens", code=code)[1]
+
+    def test_the_first_admin_must_be_shown_to_work(self):
+        self.assertIn("run this with the token", self.declare(("ops", "admin", self.admin), code=1))
+        self.cluster.show_token(self.admin)
+        self.assertIn("another name", self.declare(("admin", "admin", self.admin), code=1))
+        self.assertIn("line break", self.declare(("ops", "admin", self.admin + "\n"), code=1))
+        self.assertIn("run this with the token", self.declare(("ops", "admin", new_token("ops")), code=1))
+        self.assertEqual(self.get("/v1/tokens")["tokens"], [])
+        self.declare(("ops", "admin", self.admin))
+        self.assertEqual(self.get("/v1/session")["name"], "ops")
+
+    def test_a_token_cannot_be_renamed(self):
+        self.cluster.show_token(self.admin)
+        worker = new_token("worker")
+        both = ("worker", "metrics", worker), ("billing", "metrics", worker)
+        self.assertIn("digest of another token", self.declare(("ops", "admin", self.admin), *both, code=2))
+        self.declare(("ops", "admin", self.admin), both[0])
+        self.assertIn("cannot be renamed", self.declare(both[1], code=1))
+        self.assertEqual([token["name"] for token in self.get("/v1/tokens")["tokens"]], ["ops", "worker"])
+
+    def test_an_admin_is_replaced_with_the_token_of_the_new_one(self):
+        self.cluster.show_token(self.admin)
+        heir = new_token("heir")
+        self.declare(("ops", "admin", self.admin))
+        handover = ("ops", "metrics", self.admin), ("heir", "admin", heir)
+        self.assertIn("an admin that stays", self.declare(*handover, code=1))
+        self.declare(handover[1])
+        self.cluster.show_token(heir)
+        self.declare(*handover)
+
+
+class Limits(OwnBroker):
+    def assert_too_many(self, declared: dict, words: str) -> None:
+        before = self.printed(), self.get("/v1/topics")["topics"]
+        for flags in ["--dry-run"], []:
+            self.assertIn(words, self.apply(toml_of(declared), "--create-tokens", *flags, code=1)[1])
+        self.assertEqual((self.printed(), self.get("/v1/topics")["topics"]), before)
+
+    def test_a_file_that_exceeds_a_table_changes_nothing(self):
+        self.start()
+        self.apply("[topics.'first/*']\nlines = 'data'")
+        patterns = {("topics", f"p{n}/*"): {"dedup": "1h"} for n in range(256)}
+        self.assert_too_many(patterns, "256 more patterns with defaults, but 1 of at most 256 are in use")
+        self.assert_too_many({("topics", f"s{n}"): {"lines": "data"} for n in range(1025)}, "settings for senders")
+        self.assert_too_many({("groups", f"acme.{n}"): {"pattern": "a"} for n in range(1025)}, "begin with 'acme.'")
+        patterns.popitem()
+        self.assertEqual(self.results(toml_of(patterns)), ["created"] * 255)
+
+    def test_a_dry_run_says_what_it_needs_of_the_tables_that_take_long_to_fill(self):
+        self.start()
+        self.cluster.show_token(self.cluster.create_token("ops", "admin"))
+        for path, body, expected in [
+            ("tokens/new", {"allow": ["metrics"]}, ("tokens", 1, 10_000)),
+            ("groups/new", {"pattern": "a"}, ("groups", 0, 10_000)),
+            ("topics/new", {"kafka_configs": {"max.message.bytes": 9}}, ("bytes of Kafka's configs", 0, 16 << 20)),
+        ]:
+            (use,) = self.broker.client.request("PUT", f"/v1/{path}?dry_run=1", json.dumps(body)).json()["capacity"]
+            self.assertEqual((use["of"], use["used"], use["limit"]), expected)
+            self.assertGreater(use["needs"], 0)
+
+    def test_a_file_that_exceeds_a_quota_of_topics_changes_nothing(self):
+        self.start()
+        self.add_events("t/ann/old", 1)
+        quota = "[topics.'t/*/**']\nquota = { topics = 2, tenant = 2 }\n"
+        fitting = "[topics.'t/ann/a']\n[topics.'t/bob/a']\n[topics.'t/bob/b']\n"
+        message = self.apply(f"{quota}{fitting}[topics.'t/ann/b']", code=1)[1]
+        self.assertIn("2 more topics in the quota of t/ann/**, but 1 of at most 2", message)
+        self.assertEqual(self.results(quota + fitting), ["created"] * 4)
+        self.assert_too_many({("topics", "t/bob/c"): {}, ("topics", "other"): {}}, "quota of t/bob/**")
+
+
+class OtherBrokers(OwnBroker):
+    def test_a_printed_file_has_every_topic_if_publishing_creates_none(self):
+        self.start("--topics-auto-create", "false")
+        self.apply("[topics.bare]")
+        self.assertEqual(self.printed(), "[topics.bare]\n")
+
+    def test_commands_say_which_topic_a_name_of_kafka_means(self):
+        self.start("--kafka", f"{LOOPBACK}:{free_ports(1)[0]}")
+        told = "Kafka's orders.new is orders/new here"
+        self.assertIn(told, self.run_weir(["get", "orders.new", "0"], 1)[1])
+        for text in [
+            '[topics."orders.new"]',
+            '[groups.a]\npatterns = ["orders.new"]',
+            '[groups.a]\npattern = "a"\nmax_deliveries = 2\ndead_letter = "orders.new"',
+        ]:
+            self.assertIn(told, self.apply(text, "--dry-run")[1])
+        for words in "topic create orders.new", "event rm orders.new --key k", "pub orders.new 1":
+            self.assertIn(told, self.run_weir(words.split(), 0)[1])
+        self.weir("pub", "orders.new", "2")
+        self.weir("pub", "orders/new", "1")
+        self.assertIn(told, self.run_weir(["topic", "info", "orders.new"], 0)[1], "both exist now")
+
+    def test_dots_are_not_remarked_on_without_a_kafka_port(self):
+        self.start()
+        self.weir("topic", "create", "example.com")
 
 
 class Large(ApplyCase):
