@@ -99,7 +99,7 @@ void add_stale_flags(CLI::App& root, Invocation& invocation) {
     CLI::App* verb = &root;
     for (const std::string& word : words) { verb = verb->get_subcommand(word); }
     verb->add_flag("--stale", invocation.accepts_stale,
-                   "Accept the data of a member that is cut off from the majority, with a warning");
+                   "Read one member's replica, which needs no majority; warns if that member is cut off");
   }
   root.get_subcommand("id")->get_option("--stale")->excludes("--cancel");
 }

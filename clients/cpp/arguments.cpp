@@ -124,7 +124,7 @@ Result<void> check_batch(const Batch& batch) {
   if (!std::ranges::all_of(batch.publish, [](const auto& one) { return is_text(one.first); })) {
     return invalid("the topic is not UTF-8");
   }
-  std::map<std::string_view, std::pair<std::uint64_t, std::uint32_t>> expected;
+  std::map<std::string_view, std::pair<std::uint64_t, std::optional<std::uint32_t>>> expected;
   for (const auto& [topic, next, partition] : batch.expect) {
     if (expected.try_emplace(topic, next, partition).first->second != std::pair(next, partition)) {
       return invalid("the batch expects two different offsets of " + topic);

@@ -12,6 +12,7 @@
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/limits.hpp"
 #include "clients/cpp/text.hpp"
+#include "clients/cpp/views.hpp"
 #include "values/event_marks.hpp"
 #include "values/stored_header.hpp"
 #include "values/time.hpp"
@@ -24,9 +25,6 @@ namespace weir::client {
 namespace {
 
 using std::chrono::milliseconds;
-
-/// Below this feature level, a member would store `last` and `ttl` without acting on them.
-constexpr std::uint64_t kLevelOfMarks = 6;
 
 Result<wire::PublishView> finished(wire::PublishBuilder& builder) {
   auto bytes = builder.finish();
@@ -189,9 +187,6 @@ void BatchPublisher::step(Deadline deadline) {
 /// Sends the first batches, unless a request is in flight or the connection is not ready by `until`.
 void BatchPublisher::send_request(Deadline until) {
   if (in_flight_ || queue_.empty() || !connect(until)) { return; }
-  if (!may_send(queue_.front())) {
-    return lost("last and ttl need feature level 6, which the cluster has not reported; upgrade all its members");
-  }
   learn_rate();
   transmit(merge_batches());
 }
@@ -199,9 +194,22 @@ void BatchPublisher::send_request(Deadline until) {
 /// Returns true if the connection is ready. After a final refusal, all batches fail, as every member would refuse them.
 bool BatchPublisher::connect(Deadline until) {
   const auto state = socket_.connect(until, deadline_of(queue_.front()));
+  if (state == ClusterSocket::State::opened && is_broker_too_old()) {
+    // Not final: a member that has just started has yet to learn the level.
+    socket_.lost("this client needs brokers of weir 0.5.0 or later, at feature level 9; upgrade them first");
+    return false;
+  }
   while (!state && !queue_.empty()) { give_up_first(state.error()); }
   if (state == ClusterSocket::State::opened) { knows_rate_ = socket_.token().empty(); }
   return state && *state != ClusterSocket::State::waiting;
+}
+
+/// The binary protocol has no unknown fields to refuse: an older broker could store `last` and `ttl` as mere headers.
+bool BatchPublisher::is_broker_too_old() {
+  if (level_ >= kFeatureLevelMin) { return false; }
+  const auto cluster = decode_cluster(socket_.ask("/v1/cluster", deadline_of(queue_.front())));
+  if (cluster) { level_ = cluster->level; }
+  return level_ && *level_ < kFeatureLevelMin;
 }
 
 /// Asks once for each connection, when there are batches to merge.
@@ -235,7 +243,7 @@ std::unique_ptr<BatchPublisher::InFlight> BatchPublisher::merge_batches() {
   for (; end != queue_.end() && batch_count < window_; ++end, ++batch_count) {
     bytes += end->events.bytes().size();
     count += end->events.event_count();
-    if (bytes > request_size_.bytes_max() || count > request_size_.events_max() || !may_send(*end)) { break; }
+    if (bytes > request_size_.bytes_max() || count > request_size_.events_max()) { break; }
   }
   if (batch_count > 1) {
     wire::PublishBuilder builder;
@@ -250,10 +258,6 @@ std::unique_ptr<BatchPublisher::InFlight> BatchPublisher::merge_batches() {
                                              .batch_count = batch_count,
                                              .sent_at = now,
                                              .response_due = now + socket_.answer_patience()});
-}
-
-bool BatchPublisher::may_send(const Batch& batch) {
-  return !batch.events.has_marks() || socket_.has_level(kLevelOfMarks, deadline_of(queue_.front()));
 }
 
 void BatchPublisher::await_response(Deadline deadline) {

@@ -38,8 +38,7 @@ struct BatchOutcome {
 /// It slows down to the token's rate limit and to the link: fewer batches share a request. The wait that a rate limit
 /// imposes for the batches before does not count against a deadline.
 ///
-/// An older broker would store `last` and `ttl` as mere headers. So a batch with them is not sent until the cluster has
-/// feature level 6; if its deadline comes first, its outcome is errc::unreachable.
+/// A cluster below feature level 9 gets nothing: at the deadline, the outcome is errc::unreachable.
 ///
 /// After fork(), the batches under way stay the parent's: the child starts with none, on a connection of its own.
 class BatchPublisher {
@@ -77,10 +76,10 @@ class BatchPublisher {
   void step(Deadline deadline);
   void send_request(Deadline until);
   [[nodiscard]] bool connect(Deadline until);
+  [[nodiscard]] bool is_broker_too_old();
   void learn_rate();
   void transmit(std::unique_ptr<InFlight> flight);
   [[nodiscard]] std::unique_ptr<InFlight> merge_batches();
-  [[nodiscard]] bool may_send(const Batch& batch);
   void await_response(Deadline deadline);
   void on_ack(const std::string& message);
   void on_error(std::string_view frame);
@@ -94,8 +93,9 @@ class BatchPublisher {
   ClusterSocket socket_;
   Creator creator_;
   RequestSize request_size_;
-  bool knows_rate_ = false;  // of the socket's token
-  bool may_owe_ = false;     // batches were stored since the last wait for a rate limit
+  std::optional<std::uint64_t> level_;  // as a member has last reported it
+  bool knows_rate_ = false;             // of the socket's token
+  bool may_owe_ = false;                // batches were stored since the last wait for a rate limit
   std::uint64_t next_number_ = 1;
   std::list<Batch> queue_;  // in the order of the calls; at most kUnderWayMax with ready_
   std::size_t queued_bytes_ = 0;

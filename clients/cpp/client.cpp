@@ -20,15 +20,15 @@ namespace {
 
 using std::chrono::milliseconds;
 
-/// It reads replicated state, and names no consistency of its own.
-bool may_accept_stale(const HttpRequest& request) {
+/// Brokers refuse `consistency` on all other routes.
+bool takes_consistency(const HttpRequest& request) {
   constexpr auto kRoutes =
       std::to_array<std::string_view>({"events", "keys", "ids", "topics", "defaults", "usage", "delayed", "groups",
                                        "transaction", "tokens", "revocations"});
   const auto is_read = [&request](std::string_view route) {
     return request.target.starts_with("/v1/" + std::string(route));
   };
-  return request.method == "GET" && !request.target.contains("consistency=") && std::ranges::any_of(kRoutes, is_read);
+  return request.method == "GET" && std::ranges::any_of(kRoutes, is_read);
 }
 
 /// Each redirection means that a member believes another one leads: many in a row show that an election is under way.
@@ -80,7 +80,7 @@ bool needs_json(const OutgoingEvent& event) {
 
 struct NextOffset {
   std::uint64_t offset = 0;
-  std::uint32_t partition = 0;
+  std::optional<std::uint32_t> partition;
 };
 
 Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingEvent& event,
@@ -91,7 +91,7 @@ Result<HttpRequest> json_publish_request(std::string_view topic, const OutgoingE
   std::string body = R"({"publish":[{"topic":)" + json_quoted(topic) + ',' + line->substr(1) + ']';
   if (expect) {
     body += R"(,"expect":{)" + json_quoted(topic) + R"(:{"next":)" + std::to_string(expect->offset);
-    body += (expect->partition == 0 ? "" : R"(,"partition":)" + std::to_string(expect->partition)) + "}}";
+    body += (expect->partition ? R"(,"partition":)" + std::to_string(*expect->partition) : "") + "}}";
   }
   return json_request("POST", "/v1/batch", body + '}');
 }
@@ -107,9 +107,7 @@ Result<HttpRequest> publish_request(std::string_view topic, const OutgoingEvent&
   add_parameter(request.target, "source", event.source);
   add_parameter(request.target, "key", event.key);
   if (expect) { add_parameter(request.target, "expect", std::to_string(expect->offset)); }
-  if (expect && expect->partition != 0) {
-    add_parameter(request.target, "partition", std::to_string(expect->partition));
-  }
+  if (expect && expect->partition) { add_parameter(request.target, "partition", std::to_string(*expect->partition)); }
   if (const auto type = stated_type(event); !type.empty()) { request.headers.emplace_back("Content-Type", type); }
   for (const auto& [name, value] : event.headers) { request.headers.emplace_back(wire_header(name), value); }
   return request;
@@ -203,7 +201,7 @@ Result<BatchPublished> Client::publish_body(std::string_view topic, const Outgoi
 }
 
 Result<BatchPublished> Client::publish_expecting(std::string_view topic, const OutgoingEvent& event,
-                                                 std::uint64_t next_offset, std::uint32_t partition) {
+                                                 std::uint64_t next_offset, std::optional<std::uint32_t> partition) {
   const auto request = publish_request(topic, event, NextOffset{.offset = next_offset, .partition = partition});
   if (!request) { return std::unexpected(request.error()); }
   return results_of(event.id.empty() ? ask_leader(*request) : ask_twice(*request), topic);
@@ -292,12 +290,16 @@ HttpConnection& Client::connection() {
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Repeat repeat, std::string_view what) {
   Call call(repeat, what, options_);
-  if (options_.on_stale && may_accept_stale(request)) {
-    HttpRequest accepting = request;
-    add_parameter(accepting.target, "consistency", "stale");
-    return send(own_writes_.matter_to(request) ? own_writes_.awaited_by(accepting) : accepting, call);
+  if (!takes_consistency(request)) { return send(request, call); }
+  HttpRequest read = request;
+  // The default is named, because 0.5.0 has another.
+  if (!read.target.contains("consistency=")) {
+    add_parameter(read.target, "consistency", options_.on_stale ? "stale" : "linear");
   }
-  return own_writes_.matter_to(request) ? send(own_writes_.awaited_by(request), call) : send(request, call);
+  if (std::string cursor = newest_.text(); !cursor.empty() && read.target.contains("consistency=stale")) {
+    read.headers.emplace_back("Weir-Min-Cursor", std::move(cursor));
+  }
+  return send(read, call);
 }
 
 Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
@@ -313,7 +315,7 @@ Result<HttpResponse> Client::send(const HttpRequest& request, Call& call) {
         answer->error().code = errc::outcome_unknown;
       }
       if (*answer) {
-        own_writes_.note(request, **answer);
+        newest_.note(request, **answer);
         (*answer)->is_after_lost_answer = call.maybe_done;
       }
       return std::move(*answer);

@@ -14,7 +14,7 @@
 #include "clients/cpp/group_memory.hpp"
 #include "clients/cpp/http.hpp"
 #include "clients/cpp/members.hpp"
-#include "clients/cpp/own_writes.hpp"
+#include "clients/cpp/newest_cursor.hpp"
 #include "clients/cpp/token_source.hpp"
 
 namespace weir::client {
@@ -48,7 +48,8 @@ struct ClientOptions {
   TokenCallback token_callback = {};
   /// How long a callback that fails is retried. A call whose deadline comes first gives errc::unreachable.
   std::chrono::milliseconds token_retry_for = kTokenRetryFor;
-  /// If set, all reads but subscriptions accept the data of a stale member, and this is called for each such response.
+  /// Reads are linearizable. If this is set, all but subscriptions return the replica of one member instead, which
+  /// needs no majority, and this is called for each response of a member that knows it is stale.
   std::function<void()> on_stale = {};
 
   /// `servers` as they are reached.
@@ -76,9 +77,11 @@ class Client {
 
   /// The same for a content type that may hold a batch (application/x-ndjson): one result for each event.
   [[nodiscard]] Result<BatchPublished> publish_body(std::string_view topic, const OutgoingEvent& event);
-  /// Like publish_body, but only if `next_offset` is the next offset of that partition. Otherwise the status is 412.
+  /// Like publish_body, but only if `next_offset` is the topic's next offset. Otherwise the status is 412. A topic
+  /// with several partitions needs `partition`.
   [[nodiscard]] Result<BatchPublished> publish_expecting(std::string_view topic, const OutgoingEvent& event,
-                                                         std::uint64_t next_offset, std::uint32_t partition = 0);
+                                                         std::uint64_t next_offset,
+                                                         std::optional<std::uint32_t> partition = {});
 
   /// Stores all events in order, or none. More than 65,536 events or 8 MiB of payload are refused with `too-large`
   /// before anything is sent. Without events, nothing is sent and the result is empty.
@@ -142,7 +145,7 @@ class Client {
   Trust trust_;
   TokenSource tokens_;
   GroupMemory groups_;
-  OwnWrites own_writes_;
+  NewestCursor newest_;
   std::optional<HttpConnection> connection_;  // replaced when its endpoint is not members_.current()
   bool learned_ = false;                      // members were learned since the last change of member
 };

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <thread>
-#include <tuple>
 #include <utility>
 
 #include "clients/cpp/arguments.hpp"
 #include "clients/cpp/event_json.hpp"
-#include "clients/cpp/views.hpp"
 
 namespace weir::client {
 
@@ -40,7 +38,6 @@ Result<ClusterSocket::State> ClusterSocket::connect(Deadline until, Deadline dea
   close();
   member_ = client_.members().current();
   token_ = *std::move(token);
-  level_ = 0;
   return open(deadline);
 }
 
@@ -52,7 +49,7 @@ Result<ClusterSocket::State> ClusterSocket::open(Deadline deadline) {
   if (is_rejected && client_.tokens().replace_once(token_)) { return State::waiting; }
   client_.tokens().forgive();
   if (socket) {
-    const auto learned = options().learning == Learning::members ? ask_cluster(deadline) : Result<void>();
+    const auto learned = options().learning == Learning::members ? learn_members(deadline) : Result<void>();
     if (learned || !tries_.refused(learned.error())) {
       socket_ = *std::move(socket);
       return State::opened;
@@ -95,16 +92,9 @@ std::string ClusterSocket::ask(std::string target, Deadline deadline) {
   return answer && answer->status == 200 ? std::move(answer->body) : std::string();
 }
 
-bool ClusterSocket::has_level(std::uint64_t level, Deadline deadline) {
-  if (level_ < level) { std::ignore = ask_cluster(deadline); }
-  return level_ >= level;
-}
-
 /// Fails only if the member is of another cluster.
-Result<void> ClusterSocket::ask_cluster(Deadline deadline) {
-  const HttpResponse response{.status = 200, .headers = {}, .body = ask("/v1/cluster", deadline)};
-  if (const auto cluster = decode_cluster(response.body)) { level_ = cluster->level; }
-  return options().learning == Learning::members ? client_.learn_from(response) : Result<void>();
+Result<void> ClusterSocket::learn_members(Deadline deadline) {
+  return client_.learn_from({.status = 200, .headers = {}, .body = ask("/v1/cluster", deadline)});
 }
 
 }  // namespace weir::client

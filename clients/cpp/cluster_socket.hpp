@@ -41,8 +41,6 @@ class ClusterSocket {
 
   /// Returns the body of a GET from the connection's member; empty if that fails.
   [[nodiscard]] std::string ask(std::string target, Deadline deadline);
-  /// Whether that member reports at least this feature level.
-  [[nodiscard]] bool has_level(std::uint64_t level, Deadline deadline);
 
   /// That of the connection.
   [[nodiscard]] const std::string& token() const { return token_; }
@@ -52,7 +50,7 @@ class ClusterSocket {
 
  private:
   Result<State> open(Deadline deadline);
-  Result<void> ask_cluster(Deadline deadline);
+  Result<void> learn_members(Deadline deadline);
 
   Client client_;
   std::string_view target_;
@@ -60,9 +58,8 @@ class ClusterSocket {
   Tries tries_;
   Deadline retry_at_;
   std::optional<WebSocket> socket_;
-  Endpoint member_;          // of socket_
-  std::string token_;        // of socket_
-  std::uint64_t level_ = 0;  // as member_ has reported it
+  Endpoint member_;    // of socket_
+  std::string token_;  // of socket_
 };
 
 }  // namespace weir::client

@@ -57,6 +57,7 @@ struct Published {
   bool duplicate = false;
   std::string deliver_at = {};  ///< when a scheduled event is due; empty for others
   std::uint32_t partition = 0;  ///< to which the offset belongs
+  bool has_partitions = false;  ///< its topic has several, so the offset is valid only with `partition`
 
   /// True if the event waits for its time. It has no offset, position, cursor or time until then.
   [[nodiscard]] bool is_scheduled() const { return !deliver_at.empty(); }
@@ -109,7 +110,8 @@ struct ReceivedEvent {
   bool last = false;  ///< it has closed its topic
   std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<BatchPart> batch = {};
-  bool is_stale = false;  ///< of get_key: its member may lack a later event
+  bool is_stale = false;        ///< of get_key: its member may lack a later event
+  bool has_partitions = false;  ///< its topic has several, so the offset is valid only with `partition`
 };
 
 /// Returns the W3C trace context of an event, if it has one. An event with these `headers` continues the trace.

@@ -109,7 +109,8 @@ std::optional<Published> published_from(const boost::json::object& object) {
                    .time = json_text(object, "time").value_or(""),
                    .duplicate = *duplicate,
                    .deliver_at = std::move(deliver_at),
-                   .partition = json_partition(object)};
+                   .partition = json_partition(object),
+                   .has_partitions = json_has_partitions(object)};
 }
 
 std::string span_text(std::optional<std::chrono::milliseconds> span) {
@@ -263,7 +264,8 @@ Result<ReceivedEvent> event_from(std::string_view line, EventState state) {
                        .raw_headers = list_from(*object, "raw_headers", raw_header_from),
                        .last = json_bool(*object, "last").value_or(false),
                        .ttl = ttl_from(*object),
-                       .batch = batch_part_from(*object)};
+                       .batch = batch_part_from(*object),
+                       .has_partitions = json_has_partitions(*object)};
 }
 
 }  // namespace

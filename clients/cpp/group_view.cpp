@@ -28,7 +28,8 @@ WaitingView waiting_from(const boost::json::object& range) {
           .key = text_or(range, "key"),
           .time = text_or(range, "time"),
           .partition = json_partition(range),
-          .first_cursor = text_or(range, "first_cursor")};
+          .first_cursor = text_or(range, "first_cursor"),
+          .has_partitions = json_has_partitions(range)};
 }
 
 KafkaOffsetView kafka_offset_from(const boost::json::object& row) {

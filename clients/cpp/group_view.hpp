@@ -48,6 +48,7 @@ struct WaitingView {
   std::string time;
   std::uint32_t partition = 0;
   std::string first_cursor = {};  ///< what resolve_waiting() takes
+  bool has_partitions = false;
 };
 
 /// What a group of Kafka's clients has committed in one partition.

@@ -146,7 +146,7 @@ Result<std::string> body_of(const Batch& batch) {
     boost::json::object expect;
     for (const auto& [topic, next, partition] : batch.expect) {
       boost::json::object expected{{"next", next}};
-      if (partition != 0) { expected["partition"] = partition; }
+      if (partition) { expected["partition"] = *partition; }
       expect[topic] = std::move(expected);
     }
     body += R"(,"expect":)" + boost::json::serialize(expect);
@@ -201,9 +201,9 @@ Result<GroupAnswer> seek_group(Client& client, std::string_view group, std::stri
 }
 
 Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset, std::string_view topic,
-                                  std::uint32_t partition) {
+                                  std::optional<std::uint32_t> partition) {
   boost::json::object body{{"offset", offset}};
-  if (partition != 0) { body["partition"] = partition; }
+  if (partition) { body["partition"] = *partition; }
   if (!topic.empty()) { body["topic"] = topic; }
   return answer_of(client.ask_leader(json_request("PUT", target_of(group), boost::json::serialize(body))));
 }

@@ -32,9 +32,10 @@ struct GroupAnswer {
 [[nodiscard]] Result<GroupAnswer> group_info(Client& client, std::string_view group);
 /// Moves the group to a cursor, "earliest", "latest" or a time. This cancels its leases.
 [[nodiscard]] Result<GroupAnswer> seek_group(Client& client, std::string_view group, std::string_view cursor);
-/// Moves the group to the event at this offset of `topic`, which may be empty if the group reads only one.
+/// Moves the group to the event at this offset of `topic`, which may be empty if the group reads only one. A
+/// topic with several partitions needs `partition`.
 [[nodiscard]] Result<GroupAnswer> seek_group_to(Client& client, std::string_view group, std::uint64_t offset,
-                                                std::string_view topic, std::uint32_t partition = 0);
+                                                std::string_view topic, std::optional<std::uint32_t> partition = {});
 
 /// What is not set stays as it is.
 struct GroupChange {
@@ -149,8 +150,8 @@ struct Batch {
   };
   struct Expectation {
     std::string topic;
-    std::uint64_t next = 0;  ///< the next offset of that partition
-    std::uint32_t partition = 0;
+    std::uint64_t next = 0;                       ///< the next offset of that partition
+    std::optional<std::uint32_t> partition = {};  ///< required if the topic has several
   };
   std::vector<std::pair<std::string, OutgoingEvent>> publish = {};  ///< topics and events
   std::optional<Commit> commit = {};

@@ -31,7 +31,11 @@ inline std::optional<std::uint64_t> json_u64(const boost::json::object& object, 
   return std::nullopt;
 }
 
-/// Brokers leave out partition 0.
+/// Brokers name the partition only if the topic has several.
+inline bool json_has_partitions(const boost::json::object& object) {
+  return json_at(object, "partition") != nullptr;
+}
+
 inline std::uint32_t json_partition(const boost::json::object& object) {
   return static_cast<std::uint32_t>(json_u64(object, "partition").value_or(0));
 }

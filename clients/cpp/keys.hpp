@@ -10,10 +10,10 @@
 namespace weir::client {
 
 struct GetKeyOptions {
-  bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
+  bool linearizable = false;  ///< the default, unless ClientOptions::on_stale is set
   Payload payload = Payload::shown;
   std::uint64_t min_position = 0;  ///< only a member that has applied this position responds
-  bool accepts_stale = false;      ///< a member that is cut off from the leader responds too; not with `linearizable`
+  bool accepts_stale = false;      ///< read one member's replica, which needs no majority; not with `linearizable`
 };
 
 /// Returns the latest event of a key. If it has none, or is deleted: errc::refused, with the problem `not-found`.

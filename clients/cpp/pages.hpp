@@ -21,9 +21,9 @@ struct PageOptions {
   PageOrder order = PageOrder::asc;
   std::uint64_t limit = 1000;  ///< a page may end before that, as it does at 1 MiB
   std::string key = {};        ///< only events with this key; empty: all
-  /// Only this partition. Set it to page from an offset in a topic that has several.
+  /// Only this partition. In a topic that has several, an offset in `from` or `until` needs it.
   std::optional<std::uint32_t> partition = {};
-  bool linearizable = false;  ///< see every event that was acknowledged before, also on a follower
+  bool linearizable = false;  ///< the default, unless ClientOptions::on_stale is set
   Payload payload = Payload::shown;
   EventFilter filter = {};      ///< `key` counts as one of its keys; repeat both for each page
   std::string until = {};       ///< the last offset, cursor or time to read
@@ -31,7 +31,7 @@ struct PageOptions {
   /// If no event exists yet, wait for one. It must be shorter than ClientOptions::answer_timeout.
   std::chrono::milliseconds wait{0};
   std::uint64_t min_position = 0;  ///< only a member that has applied this position responds
-  bool accepts_stale = false;      ///< a member that is cut off from the leader responds too; not with `linearizable`
+  bool accepts_stale = false;      ///< read one member's replica, which needs no majority; not with `linearizable`
 };
 
 struct EventPage {

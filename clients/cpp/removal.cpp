@@ -52,10 +52,6 @@ bool has_empty_value(const EventFilter& filter) {
          std::ranges::any_of(filter.headers, [](const auto& header) { return header.second.empty(); });
 }
 
-bool is_latest_of_key(const Error& error) {
-  return error.problem && error.problem->reason == "latest-of-key";
-}
-
 /// errc::unreachable would promise that nothing has changed.
 Error after_partial_removal(Error error, std::uint64_t removed) {
   if (error.code == errc::unreachable) { error.code = errc::outcome_unknown; }
@@ -79,16 +75,12 @@ Result<RemovedEvents> remove_events(Client& client, std::string_view topic, cons
   add_parameter(target, "key", options.key);
   if (auto added = add_filter_parameters(target, options.filter); !added) { return std::unexpected(added.error()); }
   if (options.dry_run) { add_parameter(target, "dry_run", "true"); }
+  if (options.keep_current) { add_parameter(target, "keep_current", "true"); }
   RemovalTally tally;
   RemovedEvents& total = tally.counted;
   std::string after;
   do {
     auto next = remove_some(client, target, after, tally);
-    // It is asked for only where it is needed, so that older brokers take all other removals.
-    if (!next && options.keep_current && is_latest_of_key(next.error())) {
-      add_parameter(target, "keep_current", "true");
-      next = remove_some(client, target, after, tally);
-    }
     const std::uint64_t so_far = total.events + total.copies;
     if (!next && (so_far == 0 || options.dry_run)) { return std::unexpected(std::move(next.error())); }
     if (!next) { return std::unexpected(after_partial_removal(std::move(next.error()), so_far)); }

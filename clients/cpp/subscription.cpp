@@ -33,6 +33,10 @@ std::string_view epoch_of(std::string_view cursor) {
   return cursor.substr(0, cursor.rfind('.'));
 }
 
+std::string_view consistency_of(const SubscribeOptions& options) {
+  return options.accepts_stale ? "stale" : "linear";
+}
+
 /// Returns how many events a gap names, by the ends of their offsets; nothing if it does not say.
 std::optional<std::uint64_t> count_missing(const boost::json::object& gap) {
   const auto* missing = json_at(gap, "missing");
@@ -158,8 +162,9 @@ Result<void> Subscription::connect(Deadline deadline) {
 
 /// Replaces `until` by the cursor after all that was acknowledged before. `wait` makes a missing topic no error.
 Result<void> Subscription::find_latest() {
-  const auto page =
-      socket_.client().get(events_target(options_.pattern) + "?from=latest&consistency=linear&limit=1&wait=1ms", "");
+  std::string target = events_target(options_.pattern) + "?from=latest&limit=1&wait=1ms";
+  add_parameter(target, "consistency", consistency_of(options_));
+  const auto page = socket_.client().get(target, "");
   if (!page) { return std::unexpected(page.error()); }
   const std::string_view cursor = page->header("Weir-Cursor");
   if (cursor.empty()) { return failure(errc::bad_answer, "the broker does not say where the topic ends"); }
@@ -183,11 +188,21 @@ Deadline Subscription::give_up_at() const {
 Result<void> Subscription::subscribe() {
   socket_->set_idle_timeout(options_.idle_timeout);
   uncredited_ = 0;
+  names_consistency_ = true;
   resuming_ = !cursor_.empty();
   answer_by_ = Clock::now() + socket_.answer_patience();
   renewal_.reset();
   const bool renews = socket_.client().tokens().can_change() && time_to_expiry(socket_.token());
   renewal_look_at_ = renews ? Clock::now() : Deadline::max();
+  return send(subscribe_frame());
+}
+
+/// The `sub` of 0.5.0 has no `consistency`, and reads the member's replica. A linearizable read brings that up to date.
+Result<void> Subscription::subscribe_behind_barrier() {
+  names_consistency_ = false;
+  if (!options_.accepts_stale && socket_.ask("/v1/topics?limit=1&consistency=linear", *answer_by_).empty()) {
+    return on_lost(socket_.lost("no leader confirms that it is up to date"));
+  }
   return send(subscribe_frame());
 }
 
@@ -202,6 +217,7 @@ std::string Subscription::subscribe_frame() const {
   if (options_.partition) { frame += ",\"partition\":" + std::to_string(*options_.partition); }
   if (options_.on_retracted) { frame += R"(,"removals":true)"; }
   if (options_.payload == Payload::exact) { frame += R"(,"data":"base64")"; }
+  if (names_consistency_) { frame += R"(,"consistency":)" + json_quoted(consistency_of(options_)); }
   return frame + *filter_members_ + ",\"credit\":" + std::to_string(kCredit) + "}";
 }
 
@@ -236,8 +252,8 @@ Result<void> Subscription::handle(const std::string& frame) {
     was_subscribed_ = true;
     socket_.served({});
     resumed_at_ = Clock::now();
-    // A cursor does not say that the read began with an offset, and so in one partition.
-    if (json_at(*object, "partition") != nullptr) { options_.partition = json_partition(*object); }
+    // 0.5.0 reads partition 0 after a bare offset, which a cursor does not say.
+    if (json_has_partitions(*object)) { options_.partition = json_partition(*object); }
     if (cursor_.empty()) { return advance(cursor); }
     // A broker that has accepted the cursor has the same events up to it, also if it was restored meanwhile. The
     // rest of the cursor may not hold in its epoch.
@@ -245,7 +261,7 @@ Result<void> Subscription::handle(const std::string& frame) {
   } else if (op == "caught-up") {
     if (resuming_) { finish_resuming(0); }
     if (auto advanced = advance(cursor); !advanced) { return advanced; }
-    pending_.emplace_back(CaughtUp{cursor_});
+    pending_.emplace_back(CaughtUp{.cursor = cursor_, .is_stale = json_bool(*object, "stale") == true});
   } else if (op == "ack" && renewal_) {
     socket_.note_token(std::move(std::exchange(renewal_, std::nullopt)->token));
   } else if (op == "finished") {
@@ -267,6 +283,7 @@ Result<void> Subscription::handle(const std::string& frame) {
 
 Result<void> Subscription::on_error_frame(std::string_view frame) {
   const auto problem = decode_problem(0, "", json_member(frame, "problem").value_or("{}"));
+  if (problem.unknown_name == "consistency" && names_consistency_ && answer_by_) { return subscribe_behind_barrier(); }
   auto error = refusal(options_.pattern, problem);
   // A 401 with a `rid` is for the new token.
   if (renewal_ && json_member(frame, "rid").value_or("null") != "null") { socket_.note_token(renewal_->token); }
@@ -309,7 +326,8 @@ Result<void> Subscription::on_retracted(const std::string& frame) {
                             .partition = json_partition(object),
                             .offsets = numbers_from(object, "offsets"),
                             .positions = numbers_from(object, "positions"),
-                            .cursor = text_or(object, "cursor")};
+                            .cursor = text_or(object, "cursor"),
+                            .has_partitions = json_has_partitions(object)};
   if (retracted.offsets.empty() || retracted.offsets.size() != retracted.positions.size()) {
     return not_a("a retraction", frame);
   }

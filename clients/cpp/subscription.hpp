@@ -27,6 +27,7 @@ struct Retracted {
   std::vector<std::uint64_t> offsets = {};
   std::vector<std::uint64_t> positions = {};  ///< one for each offset
   std::string cursor = {};
+  bool has_partitions = false;
 };
 
 struct SubscribeOptions {
@@ -36,7 +37,8 @@ struct SubscribeOptions {
   /// How long to look for a broker: at the start, and after a subscription was lost.
   std::chrono::milliseconds connect_for{10'000};
   std::chrono::milliseconds reconnect_for{60'000};
-  /// Read only this partition of a topic. Without it, an offset in `from` is one of partition 0.
+  /// Read only this partition of a topic. If that has several, an offset in `from` or `until` needs it, but for
+  /// `from` "0".
   std::optional<std::uint32_t> partition = {};
   /// The last offset, cursor or time to read. "latest": the last event that exists at the start.
   std::string until = {};
@@ -51,6 +53,9 @@ struct SubscribeOptions {
   /// If set, the subscription follows removals: `next` calls this in order with the notices, whatever the filter is,
   /// and `on_removed` also for the topics of a pattern. If it may have missed one, it gets a Gap.
   std::function<void(const Retracted&)> on_retracted = {};
+  /// Follow one member's replica, which needs no majority. By default, the first CaughtUp comes after all events that
+  /// were acknowledged before the subscription began.
+  bool accepts_stale = false;
 };
 
 /// The connection was lost; the subscription reconnects by itself.
@@ -68,6 +73,7 @@ struct Resumed {
 /// Everything stored so far has been delivered.
 struct CaughtUp {
   std::string cursor;
+  bool is_stale = false;  ///< only what its member has, which may lack events
 };
 
 /// Events are missing. The holes that compaction leaves in a topic's offsets are no gap.
@@ -118,6 +124,7 @@ class Subscription {
   Result<void> renew_token();
   Result<void> connect(Deadline deadline);
   Result<void> subscribe();
+  Result<void> subscribe_behind_barrier();
   Result<void> find_latest();
   [[nodiscard]] std::string until_now() const;
   [[nodiscard]] Deadline give_up_at() const;
@@ -143,6 +150,7 @@ class Subscription {
   };
   std::optional<Renewal> renewal_;              // `auth` was sent, its `ack` has not come
   Deadline renewal_look_at_ = Deadline::max();  // when to look for a new token
+  bool names_consistency_ = true;               // false once the connection's broker has refused that
   bool was_subscribed_ = false;
   bool is_all_sent_ = false;
   std::optional<Deadline> began_at_;  // of the first connection

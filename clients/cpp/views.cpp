@@ -122,7 +122,8 @@ RaftEventView raft_event_from(const object& in) {
                        .offset = json_u64(in, "offset"),
                        .id = json_text(in, "id").value_or(""),
                        .duplicate = json_bool(in, "duplicate").value_or(false),
-                       .partition = json_partition(in)};
+                       .partition = json_partition(in),
+                       .has_partitions = json_has_partitions(in)};
 }
 
 std::string held_back_from(const object& in) {
@@ -247,7 +248,8 @@ Result<IdView> decode_id(std::string_view body) {
                 .expires = json_text(*object, "expires").value_or(""),
                 .state = text_or(*object, "state"),
                 .deliver_at = text_or(*object, "deliver_at"),
-                .partition = json_partition(*object)};
+                .partition = json_partition(*object),
+                .has_partitions = json_has_partitions(*object)};
 }
 
 }  // namespace weir::client

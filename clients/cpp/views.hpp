@@ -12,6 +12,9 @@
 /// The answers of the routes that describe a cluster, as values. What an answer leaves out is nullopt or empty.
 namespace weir::client {
 
+/// The feature level of 0.5.0, the oldest release that clients and commands work with.
+inline constexpr std::uint64_t kFeatureLevelMin = 9;
+
 /// What a node knows of its bucket.
 struct BucketView {
   bool read_only = false;
@@ -156,6 +159,7 @@ struct RaftEventView {
   std::string id;
   bool duplicate = false;
   std::uint32_t partition = 0;
+  bool has_partitions = false;
 };
 
 /// One row of GET /v1/raft/log.
@@ -186,6 +190,7 @@ struct IdView {
   std::string state = {};       ///< "published", "claimed", "scheduled", "cancelled" or "released"
   std::string deliver_at = {};  ///< when a scheduled event is due, or a cancelled one was
   std::uint32_t partition = 0;
+  bool has_partitions = false;
 };
 [[nodiscard]] Result<IdView> decode_id(std::string_view body);
 

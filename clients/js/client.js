@@ -87,7 +87,7 @@ class Client {
     const {results, cursor} = await this.#queue.add({topic, events, write, expect}, deadline, signal);
     const [{partition, offset, position, id, duplicate, state, deliverAt}] = results;
     if (state === "scheduled") return {topic, state, deliverAt, id, duplicate};
-    return {topic, cursor, ...(partition && {partition}), offset, position, id, duplicate};
+    return {topic, cursor, ...(partition !== undefined && {partition}), offset, position, id, duplicate};
   }
 
   /** @param {string} topic @param {Iterable<import("./weir.js").NewEvent>} events */

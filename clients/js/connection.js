@@ -11,7 +11,7 @@ import {Feed} from "./feed.js";
 import {Lines} from "./lines.js";
 import {pauseAfter} from "./members.js";
 import {requestOf} from "./request.js";
-import {isOffline, kIsBrowser, onNetworkChange} from "./runtime.js";
+import {isOffline, onNetworkChange} from "./runtime.js";
 import {SharedSocket} from "./sockets.js";
 import {kTimerMax, onAbort} from "./span.js";
 import {chooseStreams} from "./transports.js";
@@ -238,11 +238,11 @@ export class Connection {
    */
   async #openFeed(attempt) {
     const {path, wishes} = attempt.request;
-    // A WebSocket has no Weir-Min-Cursor. A page does without: it would pay with two round trips.
-    if (!kIsBrowser) await this.#requests.awaitOwnWrites(wishes);
+    const barrier = (/** @type {Member} */ member) =>
+      this.#requests.passBarrier(member, /** @type {Identity} */ (wishes.identity));
     const query = new URLSearchParams(path.slice(path.indexOf("?")));
     const keys = /** @type {any} */ (wishes.query).key;
-    const exchange = await this.#onSocket(attempt, (channel) => new Feed(query, keys, channel));
+    const exchange = await this.#onSocket(attempt, (channel) => new Feed(query, keys, channel, barrier));
     return exchange && {exchange, stream: /** @type {Stream} */ (exchange.response.feed)};
   }
 

@@ -10,7 +10,7 @@ const kWindowFirst = 16;
 const kWindowMin = 2;
 const kWindowMax = 512;
 // The parameters of a stream that are members of `sub` as they are.
-const kCopied = ["from", "until", "source", "header", "data"];
+const kCopied = ["from", "until", "source", "header", "data", "consistency"];
 
 /**
  * @typedef {import("./connection.js").Stream} Stream
@@ -23,6 +23,7 @@ export class Feed {
   #query;
   #keys;
   #channel;
+  #barrier;
   /**
    * What was not read yet, in the form of ndjson.
    * @type {Record<string, any>[]}
@@ -48,11 +49,13 @@ export class Feed {
    * @param {URLSearchParams} query of a stream
    * @param {(string | Uint8Array)[]} keys of its filter, which may not be text
    * @param {Channel} channel
+   * @param {(member: import("./members.js").Member) => Promise<Reply>} barrier
    */
-  constructor(query, keys, channel) {
+  constructor(query, keys, channel, barrier) {
     this.#keys = keys;
-    this.#query = query;
+    this.#query = new URLSearchParams(query);
     this.#channel = channel;
+    this.#barrier = barrier;
     /**
      * The broker's first word, as the head of an HTTP response.
      * @type {Promise<Reply>}
@@ -84,6 +87,12 @@ export class Feed {
   receive(message, size) {
     const {op} = message;
     if (op === "hold-lost") return true;
+    if (message.problem?.name === "consistency" && this.#query.has("consistency")) {
+      this.#beginBehindBarrier().catch(this.#reject);
+      return true;
+    }
+    // Before `subscribed`, it is one more failed try.
+    if (op === "goaway") this.#reject(new Error("the broker is stopping or out of service"));
     if (op === "event") {
       this.#count(size);
       this.#messages.push(message);
@@ -134,6 +143,14 @@ export class Feed {
 
   close() {
     this.#channel.close();
+  }
+
+  /** The `sub` of 0.5.0 has no `consistency`, and reads the member's replica. A barrier brings that up to date. */
+  async #beginBehindBarrier() {
+    const reply = this.#query.get("consistency") === "linear" ? await this.#barrier(this.#channel.member) : undefined;
+    this.#query.delete("consistency");
+    if (reply?.ok === false) this.respond(reply);
+    else this.begin();
   }
 
   /** @param {number} size of an event */

@@ -93,7 +93,7 @@ export class Group {
   }
 
   async info() {
-    const options = checkCall("info", arguments);
+    const options = {...checkCall("info", arguments), query: {consistency: "linear"}};
     return (await this.#requests.send("GET", `/v1/groups/${encodeURIComponent(this.name)}`, options)).body;
   }
 

@@ -41,7 +41,7 @@ async function ask(requests, method, topic, query, {deadline, signal}) {
  */
 export async function findId(requests, topic, id, options) {
   try {
-    return await ask(requests, "GET", topic, {id, source: options.source}, options);
+    return await ask(requests, "GET", topic, {id, source: options.source, consistency: "linear"}, options);
   } catch (error) {
     if (isAbsence(error)) return null;
     throw error;

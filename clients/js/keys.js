@@ -32,7 +32,7 @@ export function nameOfKey(topic, key) {
  * @param {unknown} key
  * @param {import("./weir.js").GetKeyOptions} options
  */
-export async function getKey(requests, topic, key, {consistency, minPosition, deadline, signal}) {
+export async function getKey(requests, topic, key, {consistency = "linear", minPosition, deadline, signal}) {
   const path = `/v1/keys/${escaped(topic)}`;
   const query = {key: neededKey(key) || undefined, consistency, min_position: minPosition, data: "base64"};
   try {

@@ -28,7 +28,8 @@ function emptyPage(headers) {
  * @returns {Promise<import("./weir.js").Page>}
  */
 export async function readPage(requests, topics, options) {
-  const {from, until, order, limit, maxBytes, wait, partition, consistency, minPosition, deadline, signal} = options;
+  const {from, until, order, limit, maxBytes, wait, partition, minPosition, deadline, signal} = options;
+  const {consistency = "linear"} = options;
   const query = {topic: [topics].flat(), from, until, order, limit, max_bytes: maxBytes, wait: inMs(wait),
     ...filterQuery(options), partition, consistency, min_position: minPosition, missing: "empty", data: "base64"};
   const wishes = {query, headers: kHeaders, wait, deadline, signal};

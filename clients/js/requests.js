@@ -5,6 +5,7 @@ import {WeirError, closedError, problemOf} from "./error.js";
 import {Gate} from "./gate.js";
 import {identitiesOf} from "./identity.js";
 import {Members, pauseAfter} from "./members.js";
+import {NewestCursor} from "./newest_cursor.js";
 import {requestOf, withQuery} from "./request.js";
 import {kEndsWithRequest, kIsBrowser} from "./runtime.js";
 import {Span} from "./span.js";
@@ -20,10 +21,7 @@ const kHearAgainMs = 60_000;
 const kWayBackMs = 250;
 // While there is no leader, brokers hold writes to these for `timeout=`.
 const kWaitsForLeader = /^\/v1\/(events|topics|groups|ids|batch)\b/;
-// Responses to these writes have the cursor of their last event.
-const kStoresEvents = /^\/v1\/(events|batch|keys)\b/;
-// A follower serves these from its own replica.
-const kReadsReplica = /^\/v1\/(events|keys|topics|usage|delayed)\b/;
+const kAcceptsStale = /[?&]consistency=stale\b/;
 // Node would open a connection for each of 10,000 requests.
 // In workerd, a request that vanishes would keep its permit.
 const kAtOnce = kEndsWithRequest ? Infinity : 32;
@@ -94,11 +92,8 @@ export class Requests {
   #progressAt = -Infinity;
   /** @type {unknown} */
   #leader;
-  /** The latest event that this client has stored. A follower responds to a write before it has applied it. */
-  #written = {cursor: "", epoch: "", position: 0};
-  /** @type {{cursor: string, applied: Promise<unknown>} | undefined} */
-  #barrier;
   #isClosed = false;
+  newest = new NewestCursor();
 
   /** @param {import("./weir.js").ConnectOptions} options */
   constructor(options) {
@@ -189,18 +184,23 @@ export class Requests {
   }
 
   /**
-   * Waits until the member that is asked first has applied this client's writes, if it can be reached.
-   * @param {Wishes} wishes
+   * Returns a member's reply to a linearizable read. After a success, its replica has all that was acknowledged before.
+   * @param {Member} member
+   * @param {Identity} identity
+   * @returns {Promise<Reply>}
    */
-  async awaitOwnWrites({identity, signal}) {
-    const {cursor} = this.#written;
-    if (!cursor) return;
-    if (this.#barrier?.cursor !== cursor) {
-      this.#barrier = {cursor, applied: this.send("GET", "/v1/topics", {query: {limit: 1}, identity})};
+  async passBarrier(member, identity) {
+    const request = {method: "GET", path: "/v1/topics?limit=1&consistency=linear", wishes: {}, identity};
+    const end = performance.now() + this.answerTimeout;
+    const timeLeft = () => end - performance.now();
+    if (!(await this.#gate.enter(timeLeft, undefined))) throw new Error("too many requests are in flight");
+    try {
+      if (this.#isClosed) throw closedError();
+      const {response, text} = await this.#exchange(member, request, timeLeft(), Infinity);
+      return {status: response.status, ok: response.ok, headers: response.headers, text: async () => text};
+    } finally {
+      this.#gate.leave();
     }
-    const span = new Span(Infinity, signal);
-    await span.race(this.#barrier.applied).catch(() => {});
-    span.close();
   }
 
   /**
@@ -313,16 +313,10 @@ export class Requests {
     if (response.type === "opaqueredirect" || response.status === 307) return this.#follow(exchange, request, span);
     if (!response.ok) return judge(request, response, text);
     this.members.prefer(member);
-    if (request.method !== "GET" && kStoresEvents.test(request.path)) this.#noteWritten(exchange.body?.cursor);
+    // The body of a user's own read may be a payload.
+    const body = request.wishes.isRaw && request.method === "GET" ? undefined : exchange.body;
+    this.newest.note(body?.cursor ?? response.headers.get("Weir-Cursor"));
     return exchange;
-  }
-
-  /** @param {unknown} cursor */
-  #noteWritten(cursor) {
-    const found = typeof cursor === "string" && /^(\w+)\.(\d+)$/.exec(cursor);
-    if (!found) return;
-    const [epoch, position] = [found[1], Number(found[2])];
-    if (epoch !== this.#written.epoch || position > this.#written.position) this.#written = {cursor, epoch, position};
   }
 
   /**
@@ -351,9 +345,8 @@ export class Requests {
     if (token) headers.authorization = `Bearer ${token}`;
     const id = kSendsRequestId ? makeId() : undefined;
     if (id) headers["weir-request-id"] = id;
-    const {cursor} = this.#written;
     const isRead = method === "GET" || method === "HEAD";
-    if (cursor && isRead && kReadsReplica.test(path)) headers["weir-min-cursor"] ??= cursor;
+    if (isRead && kAcceptsStale.test(path) && this.newest.text) headers["weir-min-cursor"] ??= this.newest.text;
     const {clusterId} = this.members;
     // A page's read without a token would pay for the header with a preflight.
     if (clusterId && !(kIsBrowser && isRead && !token)) headers["weir-cluster"] = clusterId;

@@ -207,8 +207,8 @@ export const kCalls = {
   getKey: call("getKey", {topic: kTopic, key: kKey}, {...kConsistency, ...kCall}),
   read: call("read", {topics: kTopics},
       {limit: kCount, order: oneOf("asc", "desc"), maxBytes: kCount, wait: kMs, ...kConsistency, ...kRead}, kOfFilter),
-  subscribe: call("subscribe", {topics: kTopics}, {onNotice: kFunction, removals: kBit, reconnectFor: kMs, ...kRead},
-      kOfFilter),
+  subscribe: call("subscribe", {topics: kTopics}, {onNotice: kFunction, removals: kBit, reconnectFor: kMs, ...kRead,
+    consistency: kConsistency.consistency}, kOfFilter),
   table: call("table", {topics: kTopics}, {onChange: kFunction, onLive: kFunction, reconnectFor: kMs, ...kCall}),
 
   request: call("request", {method: kText, path: kText},

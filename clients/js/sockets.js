@@ -15,6 +15,7 @@ const kUnusedMs = 1_000;
  * @property {() => void} close
  * @property {() => void} disconnect closes the whole socket
  * @property {() => string} token
+ * @property {import("./members.js").Member} member
  *
  * @typedef {object} Tenant A subscription, or a held key.
  * @property {Promise<Reply>} reply
@@ -110,6 +111,7 @@ export class SharedSocket {
       close: () => span.abort(),
       disconnect: () => this.close(new Error("the WebSocket was closed to end a hold")),
       token: () => this.#token,
+      member: this.member,
     });
     this.#feeds.set(sid, feed);
     this.#unconfirmed.set(sid, onProgress);

@@ -26,6 +26,7 @@ export class Subscription {
   #topics;
   #filter;
   #options;
+  #consistency;
   #tell;
   #until;
   /** It reads one topic without another `until`, and so ends where that is closed. */
@@ -77,6 +78,7 @@ export class Subscription {
     this.#filter = filterQuery(options);
     if (options.removals && !options.onNotice) throw badArgument("removals needs onNotice, which gets them");
     this.#options = options;
+    this.#consistency = options.consistency ?? "linear";
     this.#tell = options.onNotice ?? (() => {});
     this.#until = options.until ?? undefined;
     this.#endsAtLast = this.#until === undefined && this.#topics.length === 1 && !kWildcard.test(this.#topics[0]);
@@ -152,6 +154,7 @@ export class Subscription {
     while (!this.#stop.signal.aborted) {
       const opened = /** @type {Opened} */ (this.#opened);
       const messages = await opened.stream.next();
+      this.#requests.newest.note(messages?.at(-1)?.cursor);
       if (messages !== null) return messages;
       opened.stream.close();
       if (this.#stop.signal.aborted) break;
@@ -178,7 +181,8 @@ export class Subscription {
     const until = this.#endsAtLast ? "last" : this.#untilNow();
     const [topic, partition] = [this.#topics, this.#partition];
     const removals = this.#options.removals ? 1 : undefined;
-    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, removals, data: "base64"};
+    const query = {topic, partition, follow: 1, from: this.#from(), until, ...this.#filter, removals, data: "base64",
+      consistency: this.#consistency};
     // A full cursor resumes without a gap for what was gone before the subscription began.
     const headers = {Accept: "application/x-ndjson", Prefer: `full-cursors${until === undefined ? "" : ", finished"}`};
     const {exchange, stream} = await this.#connection.open(this.#wishes(query, headers));
@@ -189,7 +193,7 @@ export class Subscription {
     }
     // A stream that breaks before its first event then begins again at the same place.
     this.#cursor ??= exchange.response.headers.get("Weir-Cursor") ?? undefined;
-    // A cursor does not say that the read began with an offset, and so in one partition.
+    // 0.5.0 reads partition 0 after a bare offset, which a cursor does not say.
     this.#partition ??= exchange.response.headers.get("Weir-Partition") ?? undefined;
     this.#wasOpen = true;
     this.#isSentAway = this.#isBehind = false;
@@ -213,7 +217,7 @@ export class Subscription {
   /** The cursor behind all that was acknowledged before. As for a stream, a missing topic is no error. */
   async #latest() {
     const [topic, partition] = [this.#topics, this.#partition];
-    const query = {topic, partition, limit: 1, from: "latest", consistency: "linear", missing: "empty"};
+    const query = {topic, partition, limit: 1, from: "latest", consistency: this.#consistency, missing: "empty"};
     const {response, body} = await this.#connection.read(this.#wishes(query, {Accept: "application/json"}));
     return body?.cursor ?? response.headers.get("Weir-Cursor");
   }
@@ -251,7 +255,7 @@ export class Subscription {
 
   /** @param {Record<string, any>} message */
   async #obey({control, cursor: told, resume, ...message}) {
-    const cursor = resume ?? told ?? this.#cursor;
+    const cursor = resume || told || this.#cursor;
     if (control === "problem") await this.#checkResumable(fromProblem("GET /v1/events", message));
     this.#isSentAway = control === "goaway" || control === "problem";
     if (control === "goaway") this.#successor = message.to;
@@ -263,7 +267,8 @@ export class Subscription {
     if (control === "removed") this.#tell({kind: "removed", topic: message.topic, cause: message.cause});
     if (control === "retracted") {
       const {topic, partition, offsets, positions} = message;
-      await this.#tell({kind: "retracted", topic, ...(partition && {partition}), offsets, positions, cursor});
+      const place = partition === undefined ? {topic} : {topic, partition};
+      await this.#tell({kind: "retracted", ...place, offsets, positions, cursor});
     }
     if (control === "caught-up") {
       this.#setBehind(message.stale === true);

@@ -245,7 +245,7 @@ export class Table {
     if (rows.length < positions.length || rows.length > kKeysMax) throw new Reload();
     const {signal} = this.#stop;
     const key = rows.map((row) => row.keyBytes ?? row.key ?? "");
-    const page = await this.#read(topic, {from: "state", key, consistency: "linear", signal}).catch(() => undefined);
+    const page = await this.#read(topic, {from: "state", key, signal}).catch(() => undefined);
     if (signal.aborted) return;
     const earlier = new Map(page?.events.map((event) => [nameOf(event), event]));
     const hasChanged = rows.some((row) => (earlier.get(nameOf(row))?.position ?? 0) >= row.position);

@@ -83,7 +83,7 @@ export type Named<T> = Record<string, T> | Iterable<readonly [string, T]>;
 /** Bytes stand for a key that is not UTF-8. */
 export type Key = string | number | Uint8Array;
 
-/** The next offset of a topic, or of one of its partitions. */
+/** The next offset of a topic. One with several partitions needs `partition`. */
 export type Expectation = number | {next: number; partition?: number};
 
 export interface CallOptions {
@@ -318,8 +318,8 @@ export interface RawHeader {
 
 export interface GetKeyOptions extends CallOptions {
   /**
-   * `linear`: the result reflects every write that was acknowledged before the call. Default: those of this client, at
-   * a member that is in touch with the leader. `stale`: any member responds, with the data that it has.
+   * `linear` (default): the result reflects every write that was acknowledged before the call. `stale`: one member
+   * responds from its replica, which needs no majority.
    */
   consistency?: "linear" | "stale";
   /** Only a member that has applied this position responds. */
@@ -366,7 +366,7 @@ export interface PublishOptions extends CallOptions, DelayOptions, LifetimeOptio
 
 /** Offsets and positions are below 2^53, so numbers hold them exactly. */
 export interface Stored {
-  /** The partition to which the offset belongs, unless it is 0. */
+  /** The partition to which the offset belongs, if the topic has several. */
   partition?: number;
   offset: number;
   position: number;
@@ -430,7 +430,7 @@ export interface BatchStored<Delayed = never> {
 
 export interface WeirEvent<T = any> {
   topic: string;
-  /** Left out if it is 0. */
+  /** Only if the topic has several. */
   partition?: number;
   /** Rises within the topic's partition, with holes for events that were removed, compacted or filtered out. */
   offset: number;
@@ -491,7 +491,7 @@ export interface ReadOptions extends GetKeyOptions, FilterOptions {
   order?: "asc" | "desc";
   /** Default: 1,000. A page may end before that, as it does at 1 MiB. */
   limit?: number;
-  /** Only this partition of a single topic. Set it to page from an offset in a topic that has several. */
+  /** Only this partition of a single topic. If that has several, an offset in `from` or `until` needs it. */
   partition?: number;
 }
 
@@ -528,8 +528,13 @@ export interface SubscribeOptions extends CallOptions, FilterOptions {
   from?: string | number | Date;
   /** The loop ends behind this offset, cursor or time. `latest`: behind the last event that exists when it begins. */
   until?: string | number | Date;
-  /** Only this partition of a single topic. Without it, an offset is one of partition 0. */
+  /** Only this partition of a single topic. If that has several, an offset needs it, but for `from: 0`. */
   partition?: number;
+  /**
+   * `linear` (default): the first `caught-up` follows all events that were acknowledged before the subscription began.
+   * `stale`: it follows one member's replica, which needs no majority.
+   */
+  consistency?: "linear" | "stale";
   /** How long to look for a broker after a connection was lost. Time offline is not counted. Default: for ever. */
   reconnectFor?: number;
   /** Also tell `onNotice` which events and topics are removed, be it while it is disconnected. */

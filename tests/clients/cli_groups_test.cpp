@@ -42,13 +42,14 @@ client::Client client_of(const FakeBroker& broker) {
 
 TEST(CliGroup, LsAndInfoShowWhereGroupsAre) {
   const FakeBroker broker([](const FakeRequest& request) {
-    return FakeAnswer{.body = request.target == "/v1/groups" ? std::string(R"({"groups":[)") + kGroup + "]}" : kGroup};
+    return FakeAnswer{.body = request.target.starts_with("/v1/groups?") ? std::string(R"({"groups":[)") + kGroup + "]}"
+                                                                        : kGroup};
   });
   EXPECT_THAT(group(broker, {"ls"}).out, ContainsRegex("g +e7.4 +5 +1 +- +- +- +none +a/\\*\\* b\n"));
   const Ran info = group(broker, {"info", "g"});
   EXPECT_THAT(info.out, ContainsRegex("L2 +e7.4 +e7.6 +2026-11-20T22:50:01.123Z +-\n"));
   EXPECT_EQ(group(broker, {"info", "g", "-o", "json"}).out, kGroup);
-  EXPECT_EQ(broker.requests().back().target, "/v1/groups/g");
+  EXPECT_EQ(broker.requests().back().target, "/v1/groups/g?consistency=linear");
 }
 
 TEST(CliGroup, SeekAndRmSayWhatTheyDid) {

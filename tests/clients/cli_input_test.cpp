@@ -133,7 +133,7 @@ TEST(CliOptions, NumbersAreDecimalAndNotBelowZero) {
                       .headers = {{"Weir-Next", "11"}}};
   });
   EXPECT_EQ(run_cli_at(broker.endpoint(), "get", {"t", "010"}).out, "t 10 - 1\n");
-  EXPECT_EQ(broker.requests()[0].target, "/v1/events/t?limit=1&from=10");
+  EXPECT_EQ(broker.requests()[0].target, "/v1/events/t?limit=1&from=10&consistency=linear");
   for (const char* offset : {"-1", "0x1", "1,000", "first"}) {
     const auto ran = run_cli_at(broker.endpoint(), "get", {"t", offset});
     EXPECT_EQ(ran.code, 2) << offset;

@@ -216,7 +216,8 @@ TEST(CommandLine, AFilterReadsAHeaderAsPublishingDoes) {
   };
   for (const char* header : {"status:failed", "status:  failed", "Weir-H-status: failed"}) {
     EXPECT_EQ(get(header).code, 0) << header;
-    EXPECT_THAT(broker.requests().back().target, testing::EndsWith("&header=status%3Afailed")) << header;
+    EXPECT_THAT(broker.requests().back().target, testing::EndsWith("&header=status%3Afailed&consistency=linear"))
+        << header;
   }
   const auto source = get("CE-Source: shop");
   EXPECT_EQ(source.code, 2);
@@ -248,7 +249,7 @@ TEST(CommandLine, GetFindsExactlyTheOffset) {
   EXPECT_EQ(run_cli({"get", "a/b", "7", "-o", "raw", "--server", server}).out, std::string("\xFF\0", 2));
   EXPECT_EQ(run_cli({"get", "a/b", "7", "-o", "json", "--server", server}).out,
             "{\"topic\":\"a/b\",\"offset\":7,\"id\":\"i\",\"data\":{\"n\":1.0}}\n");
-  EXPECT_EQ(broker.requests()[0].target, "/v1/events/a/b?limit=1&from=7");
+  EXPECT_EQ(broker.requests()[0].target, "/v1/events/a/b?limit=1&from=7&consistency=linear");
   const auto other = run_cli({"get", "a/b", "6", "-o", "raw", "--server", server});
   EXPECT_EQ(other.code, 1);
   EXPECT_EQ(other.err, "weir: a/b has no event 6; 'weir event rm' or compaction has removed it\n");
@@ -257,7 +258,7 @@ TEST(CommandLine, GetFindsExactlyTheOffset) {
 
 TEST(CommandLine, GetBeyondTheEndSaysWhereTheTopicEnds) {
   FakeBroker broker([](const FakeRequest& request) {
-    if (request.target == "/v1/topics/a") {
+    if (request.target == "/v1/topics/a?consistency=linear") {
       return FakeAnswer{.body = R"({"topic":"a","first_offset":0,"next_offset":3,"events":3,"last_time":null})"};
     }
     return FakeAnswer{.status = 200, .headers = {{"Weir-Next", "99"}}};
@@ -276,7 +277,7 @@ TEST(CommandLine, IdSaysWhereAndWhen) {
   });
   EXPECT_EQ(run_cli({"id", "a", "o 1", "--server", broker.endpoint().text()}).out,
             "a 3 stored o 1 2026-11-20T22:50:01.123Z\n");
-  EXPECT_EQ(broker.requests()[0].target, "/v1/ids/a?id=o%201");
+  EXPECT_EQ(broker.requests()[0].target, "/v1/ids/a?id=o%201&consistency=linear");
 }
 
 TEST(CommandLine, TopicLsInEveryFormat) {

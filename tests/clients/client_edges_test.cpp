@@ -85,15 +85,16 @@ TEST(Fork, AChildHasItsOwnConnectionAndRequestIds) {
 
 TEST(Fork, AChildTakesNoEventFromItsParentsSubscription) {
   const FakeBroker broker(store, [](FakeSocket& socket) {
-    const bool resumes = socket.read().contains("after:e7.1");
+    const bool resumes = socket.read().contains("after:");
     socket.send(R"({"op":"subscribed","cursor":"e7.0"})");
     if (!resumes) { socket.send(event_at(1)); }
     socket.send(event_at(2));
+    if (resumes) { socket.send(event_at(3)); }
     while (!socket.read().empty()) {}
   });
   Subscription subscription(options_for(broker), {.pattern = "t", .from = "earliest"});
   ASSERT_EQ(next_event(subscription), "e7.1");
-  EXPECT_TRUE(holds_in_child([&] { return next_event(subscription) == "e7.2"; }));
+  EXPECT_TRUE(holds_in_child([&] { return next_event(subscription) == "e7.2" && next_event(subscription) == "e7.3"; }));
   EXPECT_EQ(next_event(subscription), "e7.2");
   EXPECT_EQ(broker.connection_count(), 2U);
 }
@@ -191,6 +192,21 @@ TEST(TokenRotation, ABatchPublisherTriesOneOtherToken) {
   ASSERT_TRUE(publisher.publish("t", std::vector<OutgoingEvent>(1)));
   EXPECT_TRUE(publisher.next(kLongEnough).value().published.error().needs_token());
   EXPECT_THAT(broker.authorizations(), ElementsAre("Bearer weir_1", "Bearer weir_2"));
+}
+
+TEST(OlderBroker, GetsNoBatchBelowLevel9) {
+  std::atomic<std::size_t> received_bytes = 0;
+  FakeBroker broker(store, [&received_bytes](FakeSocket& socket) { received_bytes += socket.read().size(); });
+  broker.set_cluster(R"({"members":[],"level":8})");
+  BatchPublisher publisher(options_for(broker));
+  ASSERT_TRUE(publisher.publish("t", std::vector{OutgoingEvent{.last = true}}));
+  constexpr std::chrono::milliseconds kStep{10};
+  // A try has two connections: the WebSocket, and one for the level.
+  while (broker.connection_count() < 4) { ASSERT_FALSE(publisher.next(kStep)); }
+  EXPECT_EQ(received_bytes, 0U);
+  broker.set_cluster(R"({"members":[],"level":9})");
+  while (received_bytes == 0 && !publisher.next(kStep)) {}
+  EXPECT_GT(received_bytes, 0U);
 }
 
 TEST(Sizes, WhatIsTooLargeOrEmptyIsNotSent) {

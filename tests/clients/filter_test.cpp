@@ -22,7 +22,7 @@ TEST(EventFilter, TheKeyOfAPageIsOneOfItsKeys) {
   const test::FakeBroker broker(last_empty_page);
   Client client({.servers = {broker.endpoint()}});
   ASSERT_TRUE(read(client, "t", {.key = "a", .filter = {.keys = {"b"}, .headers = {{"s", ""}}}}));
-  EXPECT_THAT(broker.requests().at(0).target, ::testing::EndsWith("&key=a&key=b&header=s%3A"));
+  EXPECT_THAT(broker.requests().at(0).target, ::testing::EndsWith("&key=a&key=b&header=s%3A&consistency=linear"));
 }
 
 TEST(EventFilter, AKeyThatIsNotUtf8IsBase64InAFrame) {

@@ -50,16 +50,15 @@ TEST(CliEventRm, PrintsTheCountAndSendsADryRunAsOne) {
                                                          {"1", "--source", "s"},
                                                          {"--key-base64", "?"}};
   for (const auto& words : misused) { EXPECT_EQ(rm(words).code, 2) << ::testing::PrintToString(words); }
-  EXPECT_THAT(
-      request_lines(broker),
-      ::testing::ElementsAre("DELETE /v1/events/t?offset=0&partition=2", "DELETE /v1/events/t?key=k&dry_run=true",
-                             "DELETE /v1/events/t?offset=10&dry_run=true", "DELETE /v1/events/t?offset=4&partition=3"));
+  EXPECT_THAT(request_lines(broker), ::testing::ElementsAre("DELETE /v1/events/t?offset=0&partition=2",
+                                                            "DELETE /v1/events/t?key=k&dry_run=true&keep_current=true",
+                                                            "DELETE /v1/events/t?offset=10&dry_run=true",
+                                                            "DELETE /v1/events/t?offset=4&partition=3"));
 }
 
 TEST(CliEventRm, RemovesAllButCurrentValuesAndSaysWhatFreesThose) {
   const test::FakeBroker broker(responses_in_turn(
-      {{.status = 409, .body = R"({"type":"urn:weir:problem:conflict","status":409,"reason":"latest-of-key"})"},
-       {.body =
+      {{.body =
             R"({"removed":2,"copies":1,"current":[{"topic":"a/1","key":"k 1"},{"topic":"a/2","key_base64":"AMg="}]})"}}));
   const test::Ran ran = test::run_cli_at(broker.endpoint(), "event", {"rm", "a/*", "--source", "s"});
   EXPECT_EQ(ran.code, 1);

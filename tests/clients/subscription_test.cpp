@@ -107,7 +107,9 @@ TEST(Subscription, AsksForThePatternAndDeliversInOrder) {
                     script(asked, {subscribed("e7.0"), event_frame(1, 0), event_frame(2, 1)}, Afterwards::stay));
   Subscription subscription(to({broker.endpoint()}), pattern("earliest"));
   EXPECT_THAT(follow(subscription, "event 1 d1"), ElementsAre("event 0 d0", "event 1 d1"));
-  EXPECT_THAT(asked.frames(), ElementsAre(R"({"op":"sub","sid":1,"topic":"demo/**","from":"earliest","credit":1024})"));
+  EXPECT_THAT(
+      asked.frames(),
+      ElementsAre(R"({"op":"sub","sid":1,"topic":"demo/**","from":"earliest","consistency":"linear","credit":1024})"));
   EXPECT_EQ(subscription.cursor(), "e7.2");
 }
 
@@ -136,6 +138,34 @@ TEST(Subscription, ResumesFromTheSubscribedCursorWhenNothingHadArrived) {
   Subscription subscription(to({first.endpoint()}), pattern());
   EXPECT_THAT(follow(subscription, "caught-up"), ElementsAre("lost", "resumed e7.41 0", "caught-up"));
   EXPECT_THAT(second_asked.frames()[0], HasSubstr(R"("from":"after:e7.41")"));
+}
+
+TEST(Subscription, PassesABarrierWhereSubTakesNoConsistency) {
+  Asked asked;
+  const auto barrier = [&asked](const FakeRequest& request) {
+    asked.add(request.target);
+    return FakeAnswer{.body = R"({"topics":[]})"};
+  };
+  FakeBroker broker(barrier, [&asked](FakeSocket& socket) {
+    socket.read();
+    socket.send(R"({"op":"error","sid":1,"problem":{"type":"urn:weir:problem:bad-request","status":400,)"
+                R"("name":"consistency"}})");
+    script(asked, {subscribed("e7.0"), event_frame(1, 0)}, Afterwards::stay)(socket);
+  });
+  Subscription subscription(to({broker.endpoint()}), pattern());
+  EXPECT_THAT(follow(subscription, "event 0 d0"), ElementsAre("event 0 d0"));
+  EXPECT_THAT(asked.frames(), ElementsAre("/v1/topics?limit=1&consistency=linear",
+                                          R"({"op":"sub","sid":1,"topic":"demo/**","credit":1024})"));
+}
+
+TEST(Subscription, BeginsElsewhereAtItsStartAfterAGoawayWithoutACursor) {
+  Asked first_asked;
+  Asked second_asked;
+  FakeBroker second(no_route, script(second_asked, {subscribed("e7.0"), event_frame(1, 0)}, Afterwards::stay));
+  FakeBroker first(no_route, script(first_asked, {R"({"op":"goaway","to":null,"cursors":{}})"}, Afterwards::stay));
+  Subscription subscription(to({first.endpoint(), second.endpoint()}), pattern("-1"));
+  EXPECT_THAT(follow(subscription, "event 0 d0"), ElementsAre("event 0 d0"));
+  EXPECT_THAT(second_asked.frames(), ElementsAre(HasSubstr(R"("from":"-1")")));
 }
 
 TEST(Subscription, GapAfterResumeIsCounted) {

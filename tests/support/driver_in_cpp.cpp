@@ -58,8 +58,8 @@ Order order_of(const json::object& command) {
   return name == "key" ? Order::key : Order::topic;
 }
 
-std::uint32_t partition_of(const json::object& command) {
-  return static_cast<std::uint32_t>(number_of(command, "partition").value_or(0));
+std::optional<std::uint32_t> partition_of(const json::object& command) {
+  return number_of(command, "partition").transform([](std::uint64_t n) { return static_cast<std::uint32_t>(n); });
 }
 
 std::string key_of(const json::object& command) {
@@ -86,12 +86,14 @@ json::object summary_of(const std::vector<ReceivedEvent>& events) {
   json::array texts;
   json::array offsets;
   json::array cursors;
+  json::array partitions;
   for (const ReceivedEvent& event : events) {
     texts.emplace_back(event.tombstone ? "deleted " + event.key : event.data);
     offsets.emplace_back(event.offset);
     cursors.emplace_back(event.cursor);
+    partitions.emplace_back(event.partition);
   }
-  return {{"texts", texts}, {"offsets", offsets}, {"cursors", cursors}};
+  return {{"texts", texts}, {"offsets", offsets}, {"cursors", cursors}, {"partitions", partitions}};
 }
 
 OutgoingEvent event_of(const json::object& object) {
@@ -387,7 +389,7 @@ class Commands {
                                 .dry_run = command.contains("dry_run"),
                                 .filter = filter_of(command),
                                 .keep_current = command.contains("keep_current")};
-    if (command.contains("partition")) { options.partition = partition_of(command); }
+    options.partition = partition_of(command);
     const auto removed = remove_events(client_.value(), text_of(command, "topic"), options);
     if (!removed) { return failed(removed.error()); }
     json::array current;
@@ -413,6 +415,7 @@ class Commands {
     if (command.contains("as_page")) {
       const auto found = client::read(client_.value(), text_of(command, "topic"),
                                       {.from = text_of(command, "from"),
+                                       .partition = partition_of(command),
                                        .filter = filter_of(command),
                                        .until = text_of(command, "until"),
                                        .max_bytes = number_of(command, "max_bytes").value_or(0),
@@ -425,8 +428,10 @@ class Commands {
     }
     SubscribeOptions wanted{.pattern = text_of(command, "topic"),
                             .from = text_of(command, "do") == "state" ? "state" : "earliest",
+                            .partition = partition_of(command),
                             .until = text_of(command, "until"),
-                            .filter = filter_of(command)};
+                            .filter = filter_of(command),
+                            .accepts_stale = command.contains("stale")};
     if (command.contains("from")) { wanted.from = text_of(command, "from"); }
     Subscription subscription(client_.value().options(), wanted);
     std::vector<ReceivedEvent> events;
@@ -515,8 +520,9 @@ class Commands {
 
   json::object seek(const json::object& command) {
     const auto offset = number_of(command, "offset");
-    const auto moved = offset ? seek_group_to(client_.value(), group_, *offset, text_of(command, "of"))
-                              : seek_group(client_.value(), group_, text_of(command, "to"));
+    const auto moved =
+        offset ? seek_group_to(client_.value(), group_, *offset, text_of(command, "of"), partition_of(command))
+               : seek_group(client_.value(), group_, text_of(command, "to"));
     return moved ? json::object{{"cursor", moved->group.cursor}} : failed(moved.error());
   }
 

@@ -28,7 +28,8 @@ function eventOf(event) {
 
 function summaryOf(events) {
   const texts = events.map(({tombstone, key = "", text}) => (tombstone ? `deleted ${key}` : text));
-  return {texts, offsets: events.map(({offset}) => offset), cursors: events.map(({cursor}) => cursor)};
+  const all = (name) => events.map((event) => event[name]);
+  return {texts, offsets: all("offset"), cursors: all("cursor"), partitions: all("partition")};
 }
 
 /** What a callback has reported, for commands that wait for it. */
@@ -153,9 +154,9 @@ const commands = {
   },
 
   async read({topic, from = "earliest", until, as_page: isPage, max_bytes: maxBytes, wait_ms: wait, stale, ...filter}) {
+    const shared = {from, until, partition: filter.partition, consistency: stale && "stale", ...filterOf(filter)};
     if (isPage) {
-      const options = {from, until, maxBytes, wait, consistency: stale && "stale", ...filterOf(filter)};
-      const {events, isStale = false} = await weir.read(topic, options);
+      const {events, isStale = false} = await weir.read(topic, {...shared, maxBytes, wait});
       return {...summaryOf(events), stale: isStale};
     }
     const [control, events] = [new AbortController(), []];
@@ -163,7 +164,7 @@ const commands = {
       if (kind === "gap") throw new WeirError("gap", detail);
       if (kind === "caught-up" && until === undefined) control.abort();
     };
-    const options = {from, until, ...filterOf(filter), onNotice, signal: control.signal};
+    const options = {...shared, onNotice, signal: control.signal};
     for await (const event of weir.subscribe(topic, options)) events.push(event);
     return summaryOf(events);
   },
@@ -229,7 +230,10 @@ const commands = {
   remove_group: () => group.remove(),
   set_order: ({order = null, lanes}) => group.setOrder(order, {lanes}),
   set_dead_letters: ({deliveries, to}) => group.setDeadLetters(deliveries, to),
-  seek: async ({to, offset, of}) => ({cursor: await (to ? group.seek(to) : group.seekTo(offset, of))}),
+  async seek({to, offset, of, partition}) {
+    return {cursor: await (to ? group.seek(to) : group.seekTo(offset, of, {partition}))};
+  },
+
   info: () => group.info(),
 
   async replay({from, until, of: topic, key, reason, dry_run: dryRun}) {

@@ -28,8 +28,9 @@ a line with its result, or with `error`, `status`, `reason` and `detail`.
     remove            offset, partition, a filter, dry_run, keep_current -> count, copies, current (keys)
     get               path -> lines, how many the body has
     read              from, until, and a filter: key or keys, sources, headers (a list for each name) -> texts, offsets,
-                      cursors. Without `until`, it reads until it has caught up. With as_page, it reads one page, with
-                      max_bytes, wait_ms and stale. A tombstone's text is "deleted KEY".
+                      cursors, partitions; also partition and stale. Without `until`, it reads until it has caught up.
+                      With as_page, it reads one page, with max_bytes and wait_ms.
+                      A tombstone's text is "deleted KEY".
     table             opens a table, and waits until it is loaded. Not in C++, like the next four.
     changes, live     -> the next call of that callback; a change is [key, text before, text after], each maybe "none"
     rows              -> rows, as sorted KEY=TEXT, and live
@@ -45,7 +46,7 @@ a line with its result, or with `error`, `status`, `reason` and `detail`.
     remove_group
     set_order         order, lanes
     set_dead_letters  deliveries, to
-    seek              to; or offset, of (its topic) -> cursor
+    seek              to; or offset, partition, of (its topic) -> cursor
     info              -> as GET /v1/groups/{group}
     replay            from, until, of (a topic), key, reason, dry_run -> totals: matched, replayed, duplicates
     claim             max, max_bytes, lease_ms, wait_ms, order, lanes -> as `read`, and deliveries
@@ -114,6 +115,7 @@ def summary_of(events):
         "texts": texts,
         "offsets": [event.offset for event in events],
         "cursors": [event.cursor for event in events],
+        "partitions": [event.partition for event in events],
     }
 
 
@@ -260,9 +262,9 @@ class Commands:
         return {"lines": len((await done(self.client.request("GET", command["path"]))).body.splitlines())}
 
     async def read(self, command):
-        options = among(command, "until") | filter_of(command)
+        options = among(command, "until", "partition", "stale") | filter_of(command)
         if "as_page" in command:
-            options |= among(command, "max_bytes", "stale", from_="from") | {"wait": command.get("wait_ms", 0) / 1000}
+            options |= among(command, "max_bytes", from_="from") | {"wait": command.get("wait_ms", 0) / 1000}
             page = await done(self.client.read(command["topic"], **options))
             return {**summary_of(page.events), "stale": page.is_stale}
         subscription = self.client.subscribe(command["topic"], from_=command.get("from", "earliest"), **options)
@@ -357,7 +359,8 @@ class Commands:
     async def seek(self, command):
         if "to" in command:
             return {"cursor": await done(self.group.seek(command["to"]))}
-        return {"cursor": await done(self.group.seek_to(command["offset"], command.get("of")))}
+        place = among(command, "partition", topic="of")
+        return {"cursor": await done(self.group.seek_to(command["offset"], **place))}
 
     async def info(self, _):
         return await done(self.group.info())

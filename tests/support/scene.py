@@ -53,7 +53,6 @@ class Proxy(FaultyServer):
         self.path, self.admin = path, broker.client.token
         self.token = ""  # of the last request
         self.connections = []  # of each request
-        self.written = 0  # the latest position that a write has got
         self.problems = set()  # the types of the broker's errors
 
     def lead_to(self, broker):
@@ -70,7 +69,7 @@ class Proxy(FaultyServer):
         is_inside, call.path = call.path.startswith(f"{self.path}/v1/"), call.path.removeprefix(self.path)
         if not is_inside:
             call.answer(404)
-        elif fault == "lag" and call.command == "GET" and self.awaited_by(call) < self.written:
+        elif fault == "lag" and call.command == "GET" and "consistency=linear" not in call.path:
             call.problem(404, "not-found", False)
         elif fault in ("overloaded", "no-leader"):
             call.problem(503, fault, True, retry_after_ms=1)
@@ -95,10 +94,6 @@ class Proxy(FaultyServer):
         else:
             self.pass_on(call, fault)
 
-    @staticmethod
-    def awaited_by(call):
-        return int(call.headers.get("Weir-Min-Cursor", "e.0").partition(".")[2])
-
     def dribble(self, call):
         with call.broker(self.port) as response:
             text = response.read()
@@ -118,6 +113,8 @@ class Proxy(FaultyServer):
         with call.broker(self.port) as response:
             text = response.read()
         headers = {"weir_request_id": "another"} if fault == "other-request-id" else {}
+        if cursor := response.headers["Weir-Cursor"]:
+            headers["weir_cursor"] = cursor
         if fault == "stale":
             headers["weir_stale"] = "true"
         if fault == "other-event":
@@ -127,8 +124,6 @@ class Proxy(FaultyServer):
             self.problems.add(body["type"].rpartition(":")[2])
         if fault == "reword" and response.status >= 400:
             body["detail"] = "in other words"
-        if fault == "lag" and call.command == "POST":
-            self.written = max(self.written, int((body.get("cursor") or "e.0").partition(".")[2]))
         call.answer(response.status, body, **headers)
 
 
@@ -160,7 +155,10 @@ class Link(FaultyServer):
 
 
 def line_of(brief):
-    """A line of a stream: "caught-up", "gap", "retracted", or an event with the position `at` and its own members."""
+    """A line of a stream: "caught-up", "gap", "goaway", "retracted", or an event with the position `at` and its own
+    members."""
+    if brief == "goaway":
+        return {"control": brief, "to": None}
     if brief == "retracted":
         return {"control": brief, "topic": "a", "offsets": [1], "positions": [1], "cursor": "eaaaaaaaa.9~r1"}
     if brief == "caught-up":
@@ -266,6 +264,12 @@ class Scene:
         """The Weir-Call-Id of each request, numbered by their first use."""
         ids = [call.headers["Weir-Call-Id"] for call in self.server.asked()]
         return {"numbers": [one and list(dict.fromkeys(ids)).index(one) for one in ids]}
+
+    def min_positions(self):
+        """The position in the Weir-Min-Cursor of each read, counted from 1 at the topic's first event; 0: none."""
+        before = self.broker.client.get(f"/v1/events/{self.topic}").lines()[0]["position"] - 1
+        cursors = [call.headers["Weir-Min-Cursor"] for call in self.server.asked() if "consistency=" in call.path]
+        return {"values": [int(cursor.partition(".")[2]) - before if cursor else 0 for cursor in cursors]}
 
     def use_topic(self, name):
         """Makes it $topic, which is that of all further commands."""

@@ -118,7 +118,7 @@ client::Result<client::ClientOptions> client_options(const Invocation& invocatio
   options.deadline = std::chrono::milliseconds(static_cast<std::int64_t>(invocation.timeout_s * 1000));
   if (invocation.accepts_stale) {
     options.on_stale = [was_said = false]() mutable {
-      if (!std::exchange(was_said, true)) { say("weir: this member is stale, and may lack acknowledged writes"); }
+      if (!std::exchange(was_said, true)) { say(kStaleWarning); }
     };
   }
   return options;

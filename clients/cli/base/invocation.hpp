@@ -14,6 +14,8 @@ class App;
 /// What every client verb shares: how it finds a broker, how long it tries, how it prints and how it fails.
 namespace weir::cli {
 
+inline constexpr std::string_view kStaleWarning = "weir: this member is stale, and may lack acknowledged writes";
+
 enum class Format { table, json, ndjson, raw };
 
 struct Invocation {

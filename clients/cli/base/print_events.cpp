@@ -76,18 +76,14 @@ void take_partition(std::string& text, std::optional<std::uint32_t>& partition) 
   text.erase(0, colon + 1);
 }
 
-std::uint64_t take_offset(std::string text, std::optional<std::uint32_t>& partition) {
+std::uint64_t take_offset(std::string text, std::optional<std::uint32_t>& partition, const std::string& option) {
   take_partition(text, partition);
-  if (const std::string fault = read_whole_number(text); !fault.empty()) {
-    throw CLI::ValidationError("OFFSET", fault);
-  }
+  if (const std::string fault = read_whole_number(text); !fault.empty()) { throw CLI::ValidationError(option, fault); }
   return std::stoull(text);
 }
 
 PrintedPages print_pages(client::Client& broker, std::string_view pattern, client::PageOptions wanted, Format format) {
   wanted.payload = payload_for(format);
-  // A cursor does not say that the read began with an offset, and so in one partition.
-  if (!wanted.partition && values::parse_count(wanted.from, 0, UINT64_MAX)) { wanted.partition = 0; }
   for (std::uint64_t left = wanted.limit; left > 0;) {
     wanted.limit = std::min(client::PageOptions{}.limit, left);
     const auto page = client::read(broker, pattern, wanted);

@@ -24,7 +24,8 @@ void add_filter_options(CLI::App& verb, client::EventFilter& filter);
 /// Other texts stay. Throws CLI::ValidationError if `partition` is another one already.
 void take_partition(std::string& text, std::optional<std::uint32_t>& partition);
 /// The same for a text that must be an offset, which is returned.
-[[nodiscard]] std::uint64_t take_offset(std::string text, std::optional<std::uint32_t>& partition);
+[[nodiscard]] std::uint64_t take_offset(std::string text, std::optional<std::uint32_t>& partition,
+                                        const std::string& option = "OFFSET");
 
 struct PrintedPages {
   ExitCode code = ExitCode::ok;

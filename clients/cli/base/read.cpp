@@ -27,7 +27,7 @@ std::optional<std::uint64_t> offset_header(const HttpResponse& response, std::st
 
 std::string event_target(const ReadOptions& options) {
   return client::events_target(options.topic) + "?limit=1&from=" + std::to_string(options.offset) +
-         (options.partition > 0U ? "&partition=" + std::to_string(*options.partition) : "");
+         (options.partition ? "&partition=" + std::to_string(*options.partition) : "");
 }
 
 /// Reports that the offset has no event, after a read that got as far as `reached`. A read passes over an offset only
@@ -35,7 +35,7 @@ std::string event_target(const ReadOptions& options) {
 ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation,
                         std::optional<std::uint64_t> reached) {
   const std::uint32_t partition = options.partition.value_or(0);
-  const std::string text = options.topic + " has no event " + offset_text(partition, options.offset);
+  const std::string text = options.topic + " has no event " + offset_text(options.partition, options.offset);
   if (reached > options.offset) { return refuse(text + "; 'weir event rm' or compaction has removed it"); }
   const auto answer = fetch(invocation, "/v1/topics/" + percent_encode(options.topic, Slash::keep), "application/json");
   const auto topic = answer ? client::decode_topic(answer->body) : std::unexpected(answer.error());
@@ -94,7 +94,7 @@ void add_get(CLI::App& root, Invocation& invocation, ReadOptions& options) {
   auto* get = root.add_subcommand("get", "Print one event, or a page of them in either direction");
   get->add_option("TOPIC", options.topic, "A topic; for a page also a pattern")->required();
   get->add_option("OFFSET", options.offset_text, "Of the event, or where the page begins; also PARTITION:OFFSET");
-  get->add_option("--partition", options.partition, "The partition of the offset; default: 0")
+  get->add_option("--partition", options.partition, "The partition of the offset, if the topic has several")
       ->transform(CLI::Validator(read_whole_number, ""));
   get->add_option("--order", options.order, "A page that begins with the oldest event (asc) or the newest (desc)")
       ->transform(CLI::IsMember({"asc", "desc"}, CLI::ignore_case));
@@ -158,8 +158,8 @@ ExitCode run_id(const ReadOptions& options, const Invocation& invocation) {
   const auto name = escape(options.id);
   const auto time = escape(id->time);
   if (id->offset) {
-    print_data(escape(options.topic) + " " + offset_text(id->partition, *id->offset) + " stored " + name + " " + time +
-               "\n");
+    print_data(escape(options.topic) + " " + offset_text(named_partition(*id), *id->offset) + " stored " + name + " " +
+               time + "\n");
   } else if (id->state == "scheduled") {
     print_data(delayed_line(options, *id));
   } else {

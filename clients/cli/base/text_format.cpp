@@ -163,8 +163,8 @@ std::string time_of_day(std::string_view rfc3339) {
   return escape(rfc3339.substr(t + 1, 8));
 }
 
-std::string offset_text(std::uint32_t partition, std::uint64_t offset) {
-  return (partition == 0 ? "" : std::to_string(partition) + ":") + std::to_string(offset);
+std::string offset_text(std::optional<std::uint32_t> partition, std::uint64_t offset) {
+  return (partition ? std::to_string(*partition) + ":" : "") + std::to_string(offset);
 }
 
 std::string published_line(const client::Published& published, std::chrono::nanoseconds took) {
@@ -172,7 +172,7 @@ std::string published_line(const client::Published& published, std::chrono::nano
     return escape(published.topic) + (published.duplicate ? " - duplicate " : " - scheduled ") + or_dash(published.id) +
            " for " + escape(published.deliver_at) + "\n";
   }
-  std::string line = escape(published.topic) + " " + offset_text(published.partition, published.offset);
+  std::string line = escape(published.topic) + " " + offset_text(named_partition(published), published.offset);
   if (published.duplicate) {
     line += " duplicate";
     if (!published.time.empty()) { line += " of " + time_of_day(published.time); }
@@ -189,7 +189,8 @@ std::string published_json(const client::Published& published) {
            json_quoted(published.deliver_at) + R"(,"id":)" + optional(published.id) + R"(,"duplicate":)" +
            (published.duplicate ? "true" : "false") + "}\n";
   }
-  const std::string partition = published.partition == 0 ? "" : ",\"partition\":" + std::to_string(published.partition);
+  const std::string partition =
+      named_partition(published) ? ",\"partition\":" + std::to_string(published.partition) : "";
   return "{\"topic\":" + json_quoted(published.topic) + partition + ",\"offset\":" + std::to_string(published.offset) +
          ",\"position\":" + std::to_string(published.position) + ",\"cursor\":" + optional(published.cursor) +
          ",\"id\":" + optional(published.id) + ",\"time\":" + optional(published.time) +
@@ -199,7 +200,7 @@ std::string published_json(const client::Published& published) {
 std::string event_line(const client::ReceivedEvent& event, Label label) {
   const std::string name = or_dash(label == Label::key ? event.key : event.id.value_or(""));
   const std::string data = event.tombstone ? "(deleted: " + or_dash(event.key) + ")" : escape(event.data);
-  return escape(event.topic) + " " + offset_text(event.partition, event.offset) + " " + name + " " + data + "\n";
+  return escape(event.topic) + " " + offset_text(named_partition(event), event.offset) + " " + name + " " + data + "\n";
 }
 
 void Table::add(std::vector<std::string> cells, Paint paint) {
@@ -261,7 +262,7 @@ std::string place_of(const client::RaftEntryView& entry) {
   if (entry.events.empty()) { return or_dash(entry.detail); }
   const auto& first = entry.events.front();
   std::string place = escape(first.topic) + "/";
-  place += first.duplicate ? "dup" : first.offset ? offset_text(first.partition, *first.offset) : "-";
+  place += first.duplicate ? "dup" : first.offset ? offset_text(named_partition(first), *first.offset) : "-";
   return entry.event_count > 1 ? place + " +" + std::to_string(entry.event_count - 1) : place;
 }
 

@@ -39,8 +39,14 @@ namespace weir::cli {
 /// "22:50:01" of "2026-11-20T22:50:01.123Z": UTC, as the broker gives it.
 [[nodiscard]] std::string time_of_day(std::string_view rfc3339);
 
-/// "42" in partition 0, "3:42" in partition 3.
-[[nodiscard]] std::string offset_text(std::uint32_t partition, std::uint64_t offset);
+/// The partition of an event or a result, if its topic has several.
+template <class Placed>
+[[nodiscard]] std::optional<std::uint32_t> named_partition(const Placed& placed) {
+  return placed.has_partitions || placed.partition != 0 ? std::optional(placed.partition) : std::nullopt;
+}
+
+/// "42", or "3:42" with a partition.
+[[nodiscard]] std::string offset_text(std::optional<std::uint32_t> partition, std::uint64_t offset);
 
 /// "orders/new 42 stored o-1001 0.9 ms" or "orders/new 42 duplicate of 22:50:01 o-1001".
 /// A delayed event is "orders/new - scheduled o-1001 for TIME".

@@ -25,15 +25,14 @@ ExitCode run_key_get(const KeyOptions& options, const Invocation& invocation) {
   client::Client broker(*std::move(settings));
   const Format format = invocation.output();
   const client::Payload payload = format == Format::raw ? client::Payload::exact : client::Payload::shown;
-  const auto event = client::get_key(broker, options.topic, key_named(options),
-                                     {.linearizable = !invocation.accepts_stale, .payload = payload});
+  const auto event = client::get_key(broker, options.topic, key_named(options), {.payload = payload});
   if (!event) { return report(event.error()); }
   print_raw(format == Format::raw ? event->data : event_text(*event, format, Label::key));
   return ExitCode::ok;
 }
 
 std::string deleted_line(const client::Published& tombstone, std::string_view key) {
-  return escape(tombstone.topic) + " " + offset_text(tombstone.partition, tombstone.offset) +
+  return escape(tombstone.topic) + " " + offset_text(named_partition(tombstone), tombstone.offset) +
          (tombstone.duplicate ? " duplicate " : " deleted ") + escape(key) + "\n";
 }
 

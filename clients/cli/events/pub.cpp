@@ -10,6 +10,7 @@
 #include <cerrno>
 
 #include "clients/cli/base/header_option.hpp"
+#include "clients/cli/base/print_events.hpp"
 #include "clients/cli/base/text_format.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "values/event_marks.hpp"
@@ -211,8 +212,9 @@ ExitCode publish_one(const client::OutgoingEvent& event, const PubOptions& optio
   client::Client broker(std::move(*settings));
   broker.learn_members();  // before the clock starts, so that the time shown covers only the publish
   const auto start = client::Clock::now();
-  const auto published = options.expect ? broker.publish_expecting(options.topic, event, *options.expect)
-                                        : broker.publish_body(options.topic, event);
+  const auto published =
+      options.expect ? broker.publish_expecting(options.topic, event, *options.expect, options.expected_partition)
+                     : broker.publish_body(options.topic, event);
   if (!published) { return report(published.error()); }
   if (options.quiet) { return ExitCode::ok; }
   const auto took = client::Clock::now() - start;
@@ -280,9 +282,13 @@ void add_pub(CLI::App& root, Invocation& invocation, PubOptions& options) {
                  "text/csv or a file named .csv, each row is an event. With --content-type "
                  "application/x-ndjson, each "
                  "line is a whole event, as printed by sub -o ndjson");
-  verb->add_option("--expect", options.expect,
-                   "Store the event only if this is the topic's next offset; 0: only as its first. Else exit with 1")
-      ->transform(CLI::Validator(read_whole_number, ""));
+  verb->add_option_function<std::string>(
+      "--expect",
+      [&options](const std::string& text) {
+        options.expect = take_offset(text, options.expected_partition, "--expect");
+      },
+      "Store the event only if this is the topic's next offset, or PARTITION:OFFSET; 0: only as its first. "
+      "Else exit with 1");
   verb->add_option("--from-file", options.from_file, "Read this instead of standard input");
   verb->add_option("--id-template", options.id_template,
                    "With --lines: builds a line's id from {line} (its number, from 1) and {hash} (64-bit FNV-1a of its "

@@ -23,6 +23,7 @@ struct PubOptions {
   std::string deliver_at;
   std::string ttl;
   std::optional<std::uint64_t> expect;  ///< the topic's next offset
+  std::optional<std::uint32_t> expected_partition;
   bool last = false;
   bool replace = false;
   bool lines = false;

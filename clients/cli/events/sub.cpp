@@ -38,7 +38,9 @@ class Printer {
   void operator()(const client::Resumed& resumed) const {
     say("resumed at " + escape(resumed.cursor) + ", " + count_text(resumed.missed));
   }
-  void operator()(const client::CaughtUp&) const {}
+  void operator()(const client::CaughtUp& end) const {
+    if (end.is_stale) { say(kStaleWarning); }
+  }
   void operator()(const client::Gap& gap) {
     has_missed_events_ = true;
     say("gap: " + count_text(gap.missed) + ": " + escape(gap.detail));
@@ -90,7 +92,7 @@ void print_retracted(const client::Retracted& retracted, Format format) {
   std::string offsets;
   std::string positions;
   for (std::size_t i = 0; i < retracted.offsets.size(); ++i) {
-    shown += ' ' + offset_text(retracted.partition, retracted.offsets[i]);
+    shown += ' ' + offset_text(named_partition(retracted), retracted.offsets[i]);
     offsets.append(i == 0 ? "" : ",").append(std::to_string(retracted.offsets[i]));
     positions.append(i == 0 ? "" : ",").append(std::to_string(retracted.positions[i]));
   }
@@ -98,7 +100,7 @@ void print_retracted(const client::Retracted& retracted, Format format) {
     return say("retracted: " + escape(retracted.topic) + shown);
   }
   const std::string partition =
-      retracted.partition == 0 ? "" : R"(,"partition":)" + std::to_string(retracted.partition);
+      named_partition(retracted) ? R"(,"partition":)" + std::to_string(retracted.partition) : "";
   print_raw(R"({"control":"retracted","topic":)" + client::json_quoted(retracted.topic) + partition +
             R"(,"offsets":[)" + offsets + R"(],"positions":[)" + positions + R"(],"cursor":)" +
             client::json_quoted(retracted.cursor) + "}\n");
@@ -114,8 +116,8 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
     say("weir: --order desc does not subscribe, so it excludes --announce and --removals");
     return ExitCode::usage;
   }
-  if (options.order != "desc" && invocation.accepts_stale) {
-    say("weir: --stale needs --order desc; for the oldest events first, use 'weir get --count N --stale'");
+  if (!options.group.empty() && invocation.accepts_stale) {
+    say("weir: --stale excludes --group, whose claims need a majority");
     return ExitCode::usage;
   }
   auto settings = client_options(invocation);
@@ -131,7 +133,8 @@ ExitCode run_sub(const SubOptions& options, const Invocation& invocation) {
                                   .partition = options.partition,
                                   .until = options.until,
                                   .on_removed = say_removed,
-                                  .filter = options.filter};
+                                  .filter = options.filter,
+                                  .accepts_stale = invocation.accepts_stale};
   if (options.follows_removals) {
     wanted.on_retracted = [format](const client::Retracted& retracted) { print_retracted(retracted, format); };
   }
@@ -156,7 +159,7 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
                    "Share the events with the other members of this group, which is created if it does not exist")
       ->check(check_not_empty, "", "");
   verb->add_option("--partition", options.partition,
-                   "Only this partition of the topic; an offset without it is one of partition 0")
+                   "Only this partition of the topic; if that has several, an offset other than --from 0 needs it")
       ->transform(CLI::Validator(read_whole_number, ""))
       ->excludes("--group");
   add_filter_options(*verb, options.filter);
@@ -179,7 +182,7 @@ void add_sub(CLI::App& root, Invocation& invocation, SubOptions& options) {
   add_shared_options(*verb, invocation);
   verb->footer(
       "A line is TOPIC OFFSET ID DATA, with control characters escaped; with --from state, TOPIC OFFSET KEY DATA.\n"
-      "OFFSET is PARTITION:OFFSET outside partition 0.\n"
+      "OFFSET is PARTITION:OFFSET in a topic with several partitions.\n"
       "A tombstone has (deleted: KEY) for DATA. -o raw prints each payload unchanged, followed by a line break;\n"
       "-o ndjson or json prints one object per event.\n"
       "A subscription to one topic ends after the event that closes it, except in a group.\n"

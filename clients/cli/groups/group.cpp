@@ -74,17 +74,17 @@ std::optional<std::uint64_t> offset_in(std::string_view text) {
 
 ExitCode run_seek(const GroupOptions& options, const Invocation& invocation) {
   std::string cursor = options.cursor;
-  auto partition = options.partition == 0 ? std::nullopt : std::optional(options.partition);
+  auto partition = options.partition;
   take_partition(cursor, partition);
   const auto offset = offset_in(cursor);
-  if (!offset && (!options.topic.empty() || options.partition != 0)) {
+  if (!offset && (!options.topic.empty() || options.partition)) {
     const std::string what = options.topic.empty() ? "--partition names the partition" : "--topic names the topic";
     return report(client::Error{.code = client::errc::bad_argument,
                                 .text = what + " of an offset, and '" + options.cursor + "' is none",
                                 .problem = std::nullopt});
   }
   const auto seek = [&](Client& broker) {
-    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic, partition.value_or(0))
+    return offset ? client::seek_group_to(broker, options.group, *offset, options.topic, partition)
                   : client::seek_group(broker, options.group, options.cursor);
   };
   return print(invocation, seek, moved);
@@ -215,7 +215,7 @@ void add_groups(const Parents& parents, Invocation& invocation, GroupOptions& op
       ->required();
   seek.add_option("--topic", options.topic, "The topic of the offset, if the group reads several")
       ->check(check_not_empty, "", "");
-  seek.add_option("--partition", options.partition, "The partition of the offset; default: 0")
+  seek.add_option("--partition", options.partition, "The partition of the offset, if the topic has several")
       ->transform(CLI::Validator(read_whole_number, ""));
   CLI::App& set = add("set", "Set a group's order, and what becomes of events that no worker can process", run_set);
   add_group_settings(set, options.settings);

@@ -27,7 +27,7 @@ struct GroupOptions {
   std::string group;
   std::string cursor;
   std::string topic;  ///< the one that an offset belongs to
-  std::uint32_t partition = 0;
+  std::optional<std::uint32_t> partition;
   GroupSettings settings;
   bool no_dead_letter = false;
   client::ReplayOptions replay;

@@ -74,7 +74,7 @@ std::string waiting_table(const GroupView& group) {
                {"CURSOR", left},
                {"REASON", left}});
   for (const auto& range : group.oldest_waiting) {
-    table.add({text_cell(range.topic), range.offset ? offset_text(range.partition, *range.offset) : "-",
+    table.add({text_cell(range.topic), range.offset ? offset_text(named_partition(range), *range.offset) : "-",
                text_cell(range.id), text_cell(range.key), std::to_string(range.events),
                std::to_string(range.deliveries), number_cell(range.lane), std::to_string(range.blocked),
                range.due.empty() ? "dead" : escape(range.due),

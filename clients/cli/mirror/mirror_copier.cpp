@@ -47,7 +47,6 @@ client::Error refusal_of_step(const MirrorBatch::Step& step, client::Error error
   if (error.is_forbidden() && step.id_use == MirrorBatch::IdUse::again) {
     error.text += "; the target knows its id, and to store it anyway the token needs topic:" + step.topic;
   }
-  if (error.problem && error.problem->unknown_name == "if_known") { error.text += "; upgrade the target's brokers"; }
   if (error.is_topic_closed()) { error.text += "; remove the topic at the target, or let it expire there"; }
   return error;
 }

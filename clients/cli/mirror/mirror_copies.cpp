@@ -81,7 +81,7 @@ client::Result<void> MirrorCopies::remove(const MirrorBatch::Step& step) {
     for (std::size_t i = first; i < std::min(first + kOriginsPerRemoval, retracted.positions.size()); ++i) {
       copies.origins.push_back(origin_at(retracted.positions[i], retracted.cursor));
       if (retracted.positions[i] > notes_.unmarked_to) { continue; }
-      unmarked += ' ' + offset_text(retracted.partition, retracted.offsets[i]);
+      unmarked += ' ' + offset_text(named_partition(retracted), retracted.offsets[i]);
     }
     const auto removed = remove_copies(target_.client(), copies);
     if (!removed) { return std::unexpected(removed.error()); }

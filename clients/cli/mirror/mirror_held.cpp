@@ -113,7 +113,7 @@ client::Result<void> HeldTopic::read(client::Client& target,
   std::string payload_key;
   std::string payload;
   while (true) {
-    std::string url = client::events_target(name_) + "?limit=10000&max_bytes=4194304&consistency=linear&missing=empty";
+    std::string url = client::events_target(name_) + "?limit=10000&max_bytes=4194304&missing=empty";
     client::add_parameter(url, "from", from);
     const auto page = target.get(url, "application/json");
     if (!page) { return std::unexpected(page.error()); }

@@ -60,8 +60,7 @@ client::Result<MirrorBatch::IdUse> MirrorKnownIds::use_of(const MirrorBatch::Ste
 /// The events of a batch have the positions right before its checkpoint.
 client::Result<bool> MirrorKnownIds::has_stored(std::uint64_t position) {
   if (position < own_.asked || position >= own_.checkpoint) {
-    const auto page = client::read(target_.client(), target_.topic(),
-                                   {.from = target_.after(position), .limit = 1, .linearizable = true});
+    const auto page = client::read(target_.client(), target_.topic(), {.from = target_.after(position), .limit = 1});
     if (!page) {
       return has_problem(page.error(), "gap") ? client::Result<bool>(false) : std::unexpected(page.error());
     }
@@ -82,7 +81,7 @@ client::Result<MirrorBatch::IdUse> MirrorKnownIds::use_in_overlap(const MirrorBa
   const auto is_copy = [&step](const client::ReceivedEvent& event) {
     return client::json_member(event.json, "id") == client::json_member(step.copy, "id");
   };
-  client::PageOptions options{.from = target_.after(known.position), .linearizable = true};
+  client::PageOptions options{.from = target_.after(known.position)};
   options.filter.headers = {{std::string(values::kMirrorCreatedHeader), created}};
   while (true) {
     const auto page = client::read(target_.client(), step.topic, options);
@@ -115,7 +114,7 @@ client::Result<std::uint64_t> MirrorKnownIds::skip_replaced(Steps steps) {
 
 /// Backward, as retention could keep a forward read from ever reaching the end.
 client::Result<void> MirrorKnownIds::read_keys(std::string_view source_epoch) {
-  client::PageOptions options{.order = client::PageOrder::desc, .linearizable = true};
+  client::PageOptions options{.order = client::PageOrder::desc};
   const std::uint64_t known_to = keys_read_to_;
   while (true) {
     const auto page = client::read(target_.client(), rules_.pattern, options);

@@ -79,7 +79,7 @@ client::Result<void> Promoter::run() {
 }
 
 client::Result<void> Promoter::renew_keys(const std::string& pattern) {
-  client::PageOptions options{.from = "state", .linearizable = true, .payload = client::Payload::exact};
+  client::PageOptions options{.from = "state", .payload = client::Payload::exact};
   while (true) {
     const auto page = client::read(target_.client(), pattern, options);
     if (!page) {

@@ -79,7 +79,7 @@ client::Result<bool> MirrorRemovals::make_way(MirrorBatch::Step& step, const cli
 }
 
 client::Result<std::optional<std::uint64_t>> MirrorRemovals::oldest_position(const std::string& topic) {
-  client::PageOptions options{.limit = 1, .linearizable = true};
+  client::PageOptions options{.limit = 1};
   while (true) {
     const auto page = client::read(source_, topic, options);
     if (!page && !has_problem(page.error(), "gap")) { return from_cluster("source", page.error()); }

@@ -122,7 +122,7 @@ void MirrorSource::add_event(const client::ReceivedEvent& event, std::string_vie
                              MirrorBatch& batch) const {
   MirrorBatch::Step step{.cursor = event.cursor,
                          .topic = event.topic,
-                         .partition = event.partition,
+                         .partition = named_partition(event),
                          .offset = event.offset,
                          .time_ms = values::parse_time(event.time)};
   if (!event.topic.starts_with(kCheckpointPrefix)) {

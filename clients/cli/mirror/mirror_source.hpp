@@ -43,7 +43,7 @@ struct MirrorBatch {
     std::string copy = {};    ///< the event for the target; empty: there is nothing to publish
     std::string held = {};    ///< changes of the HeldTopic that are stored with it
     std::string topic = {};
-    std::uint32_t partition = 0;
+    std::optional<std::uint32_t> partition = {};
     std::uint64_t offset = 0;
     std::optional<std::uint64_t> time_ms = {};
     std::string gap = {};  ///< what the source has removed before this step, if a standby has yet to judge that

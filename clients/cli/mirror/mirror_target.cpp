@@ -207,7 +207,7 @@ client::Result<StoredBatch> MirrorTarget::store(std::span<const std::string_view
   for (const std::string_view event : events) { body.append(event).append(","); }
   // Without an id, the checkpoint is never a duplicate, and so the expectation is always checked.
   body += R"({"topic":)" + topic + R"(,"data":)" + encode_checkpoint(next) + "}]";
-  body += R"(,"expect":{)" + topic + R"(:{"next":)" + std::to_string(*next_offset_) + "}}}";
+  body += R"(,"expect":{)" + topic + R"(:{"partition":0,"next":)" + std::to_string(*next_offset_) + "}}}";
 
   const auto response = send(std::move(body), next, if_known);
   if (!response) { return std::unexpected(cause_of(response.error())); }

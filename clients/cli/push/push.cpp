@@ -111,7 +111,8 @@ class Pusher {
       return posted;
     }
     ++failed_count_;
-    say(escape(event.topic) + " " + offset_text(event.partition, event.offset) + ": " + escape(posted.error().text));
+    say(escape(event.topic) + " " + offset_text(named_partition(event), event.offset) + ": " +
+        escape(posted.error().text));
     if (posted.error().problem) { warn_unless_json(event); }
     if (posted.error().problem && posted.error().problem->status == 410) {
       is_gone_ = true;
@@ -129,7 +130,7 @@ class Pusher {
   /// The libraries of Standard Webhooks parse the body after they have verified it, and throw if it is no JSON.
   void warn_unless_json(const client::ReceivedEvent& event) {
     if (!warns_of_bodies_ || has_json_type(event) || !warns_of_bodies_.exchange(false)) { return; }
-    say("weir: " + escape(event.topic) + " " + offset_text(event.partition, event.offset) +
+    say("weir: " + escape(event.topic) + " " + offset_text(named_partition(event), event.offset) +
         " is not JSON, which webhook libraries refuse; --format cloudevents sends every event as JSON");
   }
 

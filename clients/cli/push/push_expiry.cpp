@@ -35,9 +35,7 @@ client::Result<TopicOffsets> ExpiringTopics::offsets_of(const client::ReceivedEv
     known_until_ = client::Clock::now() + kExpiryKnownFor;
   }
   if (const auto known = known_.find(event.topic); known != known_.end()) { return known->second; }
-  client::HttpRequest request{.target = "/v1/topics/" + client::percent_encode(event.topic, client::Slash::keep)};
-  request.headers.emplace_back("Weir-Min-Cursor", event.cursor);
-  const auto response = broker_.ask_twice(request);
+  const auto response = broker_.get("/v1/topics/" + client::percent_encode(event.topic, client::Slash::keep), "");
   // The topic of a replayed event may be gone.
   if (!response && response.error().code == client::errc::refused) { return TopicOffsets::unique; }
   if (!response) { return std::unexpected(response.error()); }

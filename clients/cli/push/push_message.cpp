@@ -46,8 +46,10 @@ std::string message_id(const client::ReceivedEvent& event, const EventMetadata& 
   const std::string origin = event.id ? client::json_quoted(metadata.source) + client::json_quoted(*event.id)
                                       : std::string(epoch_of_cursor(event.cursor));
   const std::string time = offsets == TopicOffsets::reusable ? event.time : "";
-  const std::string identity = time + client::json_quoted(event.topic) + offset_text(event.partition, event.offset) +
-                               ' ' + origin + ' ' + event.data;
+  // Partition 0 is not named, so that an id stays when its topic gains partitions.
+  const auto partition = event.partition == 0 ? std::nullopt : std::optional(event.partition);
+  const std::string identity =
+      time + client::json_quoted(event.topic) + offset_text(partition, event.offset) + ' ' + origin + ' ' + event.data;
   return "msg_" + values::to_text(values::sha256(identity)).substr(0, kDigits);
 }
 
@@ -113,7 +115,7 @@ boost::json::object cloud_attributes(const client::ReceivedEvent& event, const E
       {"weirtopic", event.topic},
       {"weiroffset", std::to_string(event.offset)},
       {"weircursor", event.cursor}};
-  if (event.partition != 0) { attributes["weirpartition"] = std::to_string(event.partition); }
+  if (named_partition(event)) { attributes["weirpartition"] = std::to_string(event.partition); }
   if (event.last) { attributes["weirlast"] = true; }
   if (event.ttl) { attributes["weirttl"] = push_ttl_text(*event.ttl); }
   if (!metadata.key.empty()) {
@@ -186,7 +188,7 @@ PushMessage push_message(const client::ReceivedEvent& event, PushFormat format, 
                      {"Weir-Topic", encoded_header(event.topic)},
                      {"Weir-Offset", std::to_string(event.offset)}};
   if (event.id) { message.headers.emplace_back("Weir-Event-Id", encoded_header(*event.id)); }
-  if (event.partition != 0) { message.headers.emplace_back("Weir-Partition", std::to_string(event.partition)); }
+  if (named_partition(event)) { message.headers.emplace_back("Weir-Partition", std::to_string(event.partition)); }
   if (!metadata.key.empty()) { message.headers.emplace_back("Weir-Key", encoded_header(metadata.key)); }
   if (!metadata.source.empty()) { message.headers.emplace_back("Weir-Source", encoded_header(metadata.source)); }
   if (event.last) { message.headers.emplace_back("Weir-Last", "true"); }

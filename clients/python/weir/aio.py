@@ -375,12 +375,12 @@ class Client:
             limit: A page may end before that, as it does at 1 MiB.
             key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
-            partition: Only this partition of a single topic. Set it to page from an offset in a topic that has several.
+            partition: Only this partition of a single topic. If that has several, an offset needs it.
             until: The last offset, cursor or time to read.
             max_bytes: The most bytes of payload.
             wait: If there is no event yet, wait for so many seconds, up to 300.
-            linear: The result reflects every write that was acknowledged before the call. Default: this client's.
-            stale: A member that is cut off from the leader responds too; the result then `is_stale`.
+            linear: Names the default: the result reflects every write that was acknowledged before the call.
+            stale: Read one member's replica, which needs no majority. If that member is cut off, the result `is_stale`.
             min_position: Only a member that has applied this position responds.
         """
         terms = filter_query(key, headers, source) + consistency_query(min_position, linear=linear, stale=stale)
@@ -398,6 +398,7 @@ class Client:
         headers: Mapping[str, OneOf] | None = None,
         partition: int | None = None,
         removals: bool = False,
+        stale: bool = False,
     ) -> Subscription:
         """Reads topics and patterns, up to `until` if it has one. The loop over a single topic otherwise ends when
         that is closed.
@@ -414,11 +415,15 @@ class Client:
                 exists when it begins. It ends only when the broker has said that all were sent.
             key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
-            partition: Only this partition of a single topic. Without it, an offset is one of partition 0.
+            partition: Only this partition of a single topic. If that has several, an offset needs it, but for `from_=0`.
             removals: notices() also has Retracted for events that are removed, and Removed for each topic.
+            stale: Follow one member's replica, which needs no majority. By default, the first CaughtUp comes after all
+                events that were acknowledged before the subscription began.
         """
         terms = filter_query(key, headers, source)
-        return Subscription(Reader(self._session, topics, from_, terms, partition, until, removals=removals))
+        return Subscription(
+            Reader(self._session, topics, from_, terms, partition, until, removals=removals, stale=stale)
+        )
 
     @checked
     def table(self, *topics: str, on_change: OnChange | None = None, on_live: OnLive | None = None) -> Table:
@@ -472,7 +477,7 @@ class Client:
         """
         return _encoded_now(
             lambda: any_request(method, path, body, headers, repeatable),
-            lambda request: self._session.call_any(request, timeout),
+            lambda request: self._session.call(request, timeout),
         )
 
 

@@ -228,8 +228,9 @@ class Group(NamedGroup):
         return await self._seek(cursor)
 
     @checked
-    async def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
-        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
+    async def seek_to(self, offset: int, topic: str | None = None, *, partition: int | None = None) -> str:
+        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several. A topic
+        with several partitions needs `partition`."""
         return await self._seek_to(offset, topic, partition)
 
     @checked

@@ -82,10 +82,10 @@ class Contents:
         self._add(topic, tombstone_of(key, id, source, last=last))
 
     @checked
-    def expect(self, topic: str, next: int, *, partition: int = 0) -> None:
-        """Stores the batch only if `next` is the next offset of the topic's partition; otherwise
-        ExpectationFailedError. That is the offset before the batch, so another one for the same topic raises the error
-        at once."""
+    def expect(self, topic: str, next: int, *, partition: int | None = None) -> None:
+        """Stores the batch only if `next` is the topic's next offset; otherwise ExpectationFailedError. That is the
+        offset before the batch, so another one for the same topic raises the error at once. A topic with several
+        partitions needs `partition`."""
         self._check_open()
         if (first := self._outgoing.expect.setdefault(topic, (next, partition))) != (next, partition):
             detail = f"this batch expects {topic!r} at offset {first[0]} and at {next}, which cannot both hold"

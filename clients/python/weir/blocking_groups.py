@@ -239,8 +239,9 @@ class Group(NamedGroup):
         return complete(self._seek(cursor))
 
     @checked
-    def seek_to(self, offset: int, topic: str | None = None, *, partition: int = 0) -> str:
-        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several."""
+    def seek_to(self, offset: int, topic: str | None = None, *, partition: int | None = None) -> str:
+        """Moves the group to the event at this offset of `topic`, which is needed if the group reads several. A topic
+        with several partitions needs `partition`."""
         return complete(self._seek_to(offset, topic, partition))
 
     @checked

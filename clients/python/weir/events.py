@@ -275,6 +275,7 @@ class CaughtUp:
     """Everything stored so far has been delivered."""
 
     cursor: str
+    is_stale: bool = False  #: only what its member has, which may lack events
 
 
 @dataclass(frozen=True)

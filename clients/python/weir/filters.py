@@ -40,7 +40,7 @@ def terms_of(given: object, argument: str, convert: Callable[[object, str], T]) 
 def consistency_query(min_position: int | None, *, linear: bool, stale: bool) -> Terms:
     if linear and stale:
         raise ValueError("a read is linear or stale, not both")
-    query: Terms = [("consistency", "linear" if linear else "stale")] if linear or stale else []
+    query: Terms = [("consistency", "stale" if stale else "linear")]  # the default is named, because 0.5.0 has another
     if min_position is not None:
         query.append(("min_position", str(whole_number(min_position, "min_position", 0))))
     return query

@@ -51,7 +51,8 @@ def id_request(method: str, topic: str, event_id: Name, **others: Name | None) -
 
 async def find_id(session: Session, topic: str, event_id: Name, source: Name | None) -> IdInfo | None:
     try:
-        return decoded(await session.call(id_request("GET", topic, event_id, source=source)), IdInfo.from_json)
+        request = id_request("GET", topic, event_id, source=source, consistency="linear")
+        return decoded(await session.call(request), IdInfo.from_json)
     except WeirError as error:
         if is_absence(error):
             return None

@@ -31,4 +31,5 @@ async def latest_event(session: Session, request: Request) -> Event | None:
             return None
         raise
     event = decoded(answer, Event.from_json)
+    session.members.newest.note(event.cursor)
     return dataclasses.replace(event, is_stale=True) if answer.headers.get("weir-stale") == "true" else event

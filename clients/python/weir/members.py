@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from weir.addresses import Address, parse_address
 from weir.errors import problem_in
+from weir.newest_cursor import NewestCursor
 from weir.transport import Answer, NotSent
-from weir.written import Written
 
 # More members than a cluster can have.
 MEMBERS_MAX = 64
@@ -39,7 +39,7 @@ class Members:
         self._learned: dict[Address, float] = {}
         self.all = self._given
         self.current = given[0]
-        self.written = Written()
+        self.newest = NewestCursor()
         self.cluster_id = ""  #: of the cluster that the client keeps to; empty until a member has named it
         self.only_others_since: float | None = None  #: since when only other clusters have responded
 

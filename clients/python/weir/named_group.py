@@ -90,8 +90,10 @@ class NamedGroup:
             raise TypeError("seek() takes a cursor or a time; seek_to() takes an offset")
         return await self._put({"cursor": start_text(start)}, repeatable=False)
 
-    async def _seek_to(self, offset: int, topic: str | None, partition: int) -> str:
-        named = {name: value for name, value in (("topic", topic), ("partition", partition)) if value}
+    async def _seek_to(self, offset: int, topic: str | None, partition: int | None) -> str:
+        named = {
+            name: value for name, value in (("topic", topic or None), ("partition", partition)) if value is not None
+        }
         return await self._put({"offset": offset, **named}, repeatable=False)
 
     async def _set_dead_letters(self, max_deliveries: int, topic: str | None) -> None:
@@ -106,7 +108,8 @@ class NamedGroup:
         self._ordering = ordering
 
     async def _info(self) -> dict[str, Any]:
-        request = Request("GET", f"/v1/groups/{quote(self.name, safe='')}", is_named_by=names_group(self.name))
+        path = f"/v1/groups/{quote(self.name, safe='')}?consistency=linear"
+        request = Request("GET", path, is_named_by=names_group(self.name))
         return decoded(await self._session.call(request), dict)
 
     async def _resolve_waiting(self, cursor: str, action: WaitingAction) -> None:

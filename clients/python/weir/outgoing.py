@@ -149,7 +149,7 @@ class Outgoing:
         self.events: list[Encoded] = []
         self.size = 0  #: of all payloads
         self.encoded_size = 0  #: of the events in the body
-        self.expect: dict[str, tuple[int, int]] = {}  #: the next offset, and its partition
+        self.expect: dict[str, tuple[int, int | None]] = {}  #: the next offset, and its partition
         self.closes: set[str] = set()  #: the topics whose last event is among them
 
     @classmethod
@@ -157,7 +157,7 @@ class Outgoing:
         outgoing = cls()
         outgoing.add(topic, event)
         if expect is not None:
-            outgoing.expect[topic] = expect, partition or 0
+            outgoing.expect[topic] = expect, partition
         elif partition is not None:
             raise ValueError("partition goes with expect; an event's own partition follows from its key")
         return outgoing
@@ -203,7 +203,7 @@ class Outgoing:
             members.append(b'"commit":' + json.dumps(commit).encode())
         if self.expect:
             expect = {
-                topic: {"next": offset} | ({"partition": partition} if partition else {})
+                topic: {"next": offset} | ({} if partition is None else {"partition": partition})
                 for topic, (offset, partition) in self.expect.items()
             }
             members.append(b'"expect":' + json.dumps(expect).encode())

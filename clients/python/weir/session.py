@@ -20,7 +20,6 @@ from weir.traces import OWN_TRACES, untraced
 from weir.transport import ANSWER_S, Answer, NoAnswer, NotSent, Patience, Request, Response, Transport, whole
 from weir.tries import WAY_BACK_S, Tries
 from weir.values import quoted
-from weir.written import READS_REPLICA, STORES_EVENTS
 
 T = TypeVar("T")
 
@@ -61,6 +60,7 @@ class Session:
                     if tries.moved or redirections:
                         self.members.current = tries.server
                     self.members.only_others_since = None
+                    self.members.newest.note(response.headers.get("weir-cursor"))
                     return response
                 answer = await whole(response, patience)
                 check_cluster(answer)
@@ -123,7 +123,7 @@ class Session:
         headers = overridden(request.headers, own)
         if call_id:  # a member that gets it again repeats its first response
             headers = overridden({"Weir-Call-Id": call_id}, headers)
-        if request.reads and READS_REPLICA.match(request.path) and (cursor := self.members.written.cursor):
+        if request.reads and "consistency=stale" in request.path and (cursor := self.members.newest.text):
             headers = overridden({"Weir-Min-Cursor": cursor}, headers)
         with untraced() if request.has_own_traces else contextlib.nullcontext():
             response = await self.transport.send(server, request, headers, patience)
@@ -165,25 +165,17 @@ class Session:
         return self.results_of(await self.send_batch(outgoing, commit, key, timeout_s=timeout_s))
 
     def stored(self, answer: Answer, decode: Callable[[Any], T]) -> T:
-        """Decodes the response to a write of events, which later reads then wait for."""
+        """Decodes the response to a write of events, and notes its cursor."""
 
         def noted(response: Any) -> T:
             if isinstance(response, dict):
-                self.members.written.note(response.get("cursor"))
+                self.members.newest.note(response.get("cursor"))
             return decode(response)
 
         return decoded(answer, noted)
 
     def results_of(self, answer: Answer) -> list[Published]:
         return self.stored(answer, lambda result: [Published.from_json(one) for one in result["results"]])
-
-    async def call_any(self, request: Request, timeout_s: float | None) -> Answer:
-        """As call(), for a request that the user has written."""
-        answer = await self.call(request, timeout_s)
-        if not request.reads and STORES_EVENTS.match(request.path):
-            with contextlib.suppress(WeirError):  # with ack=none, the response names no event
-                self.stored(answer, lambda _: None)
-        return answer
 
     async def send_batch(
         self,

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 from weir.addresses import Address
 from weir.errors import GapError, WeirError, error_of
 from weir.events import CaughtUp, Event, Gap, Lost, Notice, Removed, Resumed, Retracted
-from weir.filters import Terms
+from weir.filters import Terms, consistency_query
 from weir.named_group import whole_number
 from weir.pages import Page, PageQuery
 from weir.process import Owner
@@ -44,6 +44,7 @@ class Reader:
         until: Start | None = None,
         *,
         removals: bool = False,
+        stale: bool = False,
     ) -> None:
         if not topics:
             raise ValueError("name at least one topic or pattern, such as orders/**")
@@ -51,7 +52,8 @@ class Reader:
         self._session = session
         self._has_removals = removals
         self._owner = Owner("subscription")
-        self._query = [("topic", topic) for topic in topics]
+        self._query: Terms = [("topic", topic) for topic in topics]
+        self._query += consistency_query(None, linear=False, stale=stale)
         self._terms = [*terms, ("removals", "1")] if removals else terms  # what each stream is asked for
         self._partition = "" if partition is None else str(whole_number(partition, "partition", 0))
         self._start = start_text(start)
@@ -155,7 +157,7 @@ class Reader:
 
     async def _latest(self) -> str:
         """Returns the cursor after all that was acknowledged before. `wait` makes a missing topic no error."""
-        page = {"from": "latest", "consistency": "linear", "limit": "1", "wait": "1ms"}
+        page = {"from": "latest", "limit": "1", "wait": "1ms"}
         query = urlencode([*self._query, *self._of_partition(), *page.items()])
         answer = await self._session.call(dataclasses.replace(READ, path=f"{READ.path}?{query}"))
         if "weir-cursor" not in answer.headers:
@@ -177,7 +179,7 @@ class Reader:
         stream = await self._session.open(self._request(), self._tries)
         self._stream, self._server = stream, self._tries.server
         self._received = self._received or stream.headers.get("weir-cursor", "")
-        # A cursor does not say that the read began with an offset, and so in one partition.
+        # 0.5.0 reads partition 0 after a bare offset, which a cursor does not say.
         self._partition = stream.headers.get("weir-partition", self._partition)
         if self._closed:
             stream.close()
@@ -204,6 +206,7 @@ class Reader:
             self._tries = None
             if line.strip():
                 self._take(line)
+        self._session.members.newest.note(self._received)
         if len(self._rest) > LINE_BYTES_MAX:
             self._end(WeirError("bad-answer", f"the server sent a line of more than {LINE_BYTES_MAX} bytes"))
 
@@ -215,7 +218,7 @@ class Reader:
                 self._take_event(Event.from_json(message))
             elif control == "caught-up":
                 self._received = message["cursor"] or self._received
-                self._ready.append(CaughtUp(self._received))
+                self._ready.append(CaughtUp(self._received, message.get("stale", False)))
             elif control == "gap":
                 self._received = message.get("resume") or message.get("cursor") or self._received
                 self._ready.append(Gap.from_json(message, message["missing"], self._received))
@@ -230,8 +233,8 @@ class Reader:
                 self._is_finished = True
                 self._drop()
             elif control == "goaway":
-                self._received = message["cursor"] or self._received
-                self._preferred = self._session.members.find(message["to"])
+                self._received = message.get("cursor") or self._received
+                self._preferred = self._session.members.find(message.get("to"))
                 self._lose("the server is stopping or out of service")
             elif control == "problem":
                 self._end(error_of(message, message["status"]))

@@ -30,7 +30,8 @@ RULES = tomllib.loads((FOLDER / "client_behaviour.toml").read_text())["rule"]
 PUBLISHING_AREAS = ("values", "errors", "retries", "links", "rates", "order", "tokens", "topics", "events", "clusters")
 NOT_FOR_BATCH_PUBLISHER = {
     "the URL of a server has a path": "an upgrade is never redirected",
-    "a read follows the client's own write, and goes to a follower": "it does not read",
+    "a read follows a write of any client, and goes to a follower": "it does not read",
+    "a read accepts stale data": "it does not read",
     "a request gets a 401": "that ends its connection, so only events with ids are retried: cpp_publisher_test.py",
     "the machine at an address joins another cluster": "that ends its connection",
     "the response to a DELETE is lost": "it sends none",

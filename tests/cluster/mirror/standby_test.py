@@ -251,13 +251,13 @@ class Following(StandbyCase):
 
 
 class Refusals(StandbyCase):
-    def test_a_cluster_below_level_8_is_refused_before_anything_changes(self):
+    def test_a_cluster_below_level_9_is_refused_before_anything_changes(self):
         old = self.enterContext(FaultyServer(lambda call: call.answer(500)))
-        old.cluster = lambda: client(self.source).get("/v1/cluster").json() | {"level": 7, "members": []}
+        old.cluster = lambda: client(self.source).get("/v1/cluster").json() | {"level": 8, "members": []}
         self.set_topic(self.source, "jobs", {"dedup": "off"})
         for side, clusters in {"source": (old.address, self.target), "target": (self.source, old.address)}.items():
             for role in ((), ("--standby",)):
-                self.fails(1, f"{side}: a mirror needs feature level 8", "jobs", *clusters, "--timeout", "2", *role)
+                self.fails(1, f"{side}: a mirror needs feature level 9", "jobs", *clusters, "--timeout", "2", *role)
         self.assertEqual((old.asked(), client(self.target).get("/v1/topics").json()["topics"]), ([], []))
 
     def test_a_plain_mirror_may_become_a_standby_but_not_go_back(self):
