@@ -37,6 +37,7 @@ const kSendsRequestId = "process" in globalThis && !kIsBrowser;
  * @property {Identity} [identity] Default: a new one, which serves only this request.
  * @property {number} [wait] for how many milliseconds the broker was told to hold the request
  * @property {boolean} [isStream]
+ * @property {boolean} [needsStart] A stream from `latest` has begun only if its head has a cursor.
  * @property {boolean} [isRaw] The user has written the request, and gets the headers of the response.
  * @property {boolean} [hasOwnTraces] The request is not sent by the caller of its events, and so is in no trace.
  * @property {boolean} [isPaced] The caller itself slows down after `rate-limited`, which is not retried.
@@ -80,6 +81,12 @@ function withCallId(request, tries) {
   const headers = {"weir-call-id": tries.callId ||= makeId(), ...request.wishes.headers};
   return {...request, wishes: {...request.wishes, headers}};
 }
+
+/**
+ * Whether a broker has sent the head of a stream only to end it with `goaway`.
+ * @param {Reply} response
+ */
+const lacksStart = ({ok, headers}) => ok && Boolean(headers.get("Weir-Node")) && !headers.get("Weir-Cursor");
 
 /** @param {unknown} error @returns {error is WeirError} */
 const isUnauthenticated = (error) => error instanceof WeirError && error.code === "unauthenticated";
@@ -361,6 +368,7 @@ export class Requests {
       const response = await (wishes.hasOwnTraces ? untraced(send) : send());
       const echo = response.headers.get("Weir-Request-Id") ?? id;
       if (id && echo !== id) throw new Error("the response belongs to another request");
+      if (wishes.needsStart && lacksStart(response)) throw new Error("no leader confirms where the stream starts");
       if (response.ok && wishes.isStream) return {member, response, text: "", body: response.ack ?? null, span, token};
       const content = await contentOf(response, span);
       if (response.status === 503 && problemOf(content.text)?.reason === "other-cluster") throw new OtherCluster();

@@ -185,7 +185,8 @@ export class Subscription {
       consistency: this.#consistency};
     // A full cursor resumes without a gap for what was gone before the subscription began.
     const headers = {Accept: "application/x-ndjson", Prefer: `full-cursors${until === undefined ? "" : ", finished"}`};
-    const {exchange, stream} = await this.#connection.open(this.#wishes(query, headers));
+    const needsStart = (query.from ?? "latest") === "latest";
+    const {exchange, stream} = await this.#connection.open({...this.#wishes(query, headers), needsStart});
     this.#opened = {exchange, stream, at: performance.now()};
     if (signal.aborted) {
       stream.close();

@@ -177,7 +177,7 @@ def scripted(response):
         if response == "lose":
             call.lose_answer()
         elif isinstance(response, list):
-            call.begin_stream()
+            call.begin_stream(**({"weir_node": "n1"} if response == ["goaway"] else {}))
             call.send_piece("".join(json.dumps(line_of(brief)) + "\n" for brief in response).encode())
             call.hang(BOUND_S * TIME_FACTOR)
         else:

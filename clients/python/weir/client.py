@@ -407,7 +407,7 @@ class Client:
                 exists when it begins. It ends only when the broker has said that all were sent.
             key, source: Only events with this one, or with one of up to 64.
             headers: Only events that have each of these headers, with its value or one of its values: up to 16 in all.
-            partition: Only this partition of a single topic. If that has several, an offset needs it, but for `from_=0`.
+            partition: Only this partition of a single topic. If that has several, an offset but `from_=0` needs it.
             removals: notices() also has Retracted for events that are removed, and Removed for each topic.
             stale: Follow one member's replica, which needs no majority. By default, the first CaughtUp comes after all
                 events that were acknowledged before the subscription began.

@@ -56,6 +56,9 @@ class Session:
                 patience = tries.patience()
                 hurried = told_to_hurry(request, patience.silence_s)
                 response = await self._send(tries.server, hurried, token, patience, tries.call_id)
+                if response.status < 300 and request.needs_start and lacks_start(response):
+                    response.discard()
+                    raise NoAnswer("no leader confirms where the stream starts")
                 if response.status < 300:
                     if tries.moved or redirections:
                         self.members.current = tries.server
@@ -236,6 +239,11 @@ def belongs_to(answer: Answer, request: Request) -> bool:
         return request.is_named_by(response)
     except (KeyError, TypeError):
         return not (isinstance(response, dict) and response.keys() & {"results", "group", "members", "topic"})
+
+
+def lacks_start(response: Response) -> bool:
+    """Whether a broker has sent the head of a stream only to end it with `goaway`."""
+    return "weir-node" in response.headers and "weir-cursor" not in response.headers
 
 
 def overridden(headers: Mapping[str, str], others: Mapping[str, str]) -> dict[str, str]:

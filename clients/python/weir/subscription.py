@@ -150,7 +150,8 @@ class Reader:
             query.append(("until", self._until.now() if self._until else "last"))
             prefer += ", finished"
         headers = {**READ.headers, "Prefer": prefer}
-        return dataclasses.replace(READ, path=f"{READ.path}?{urlencode(query)}", headers=headers)
+        path = f"{READ.path}?{urlencode(query)}"
+        return dataclasses.replace(READ, path=path, headers=headers, needs_start=start == "latest")
 
     def _of_partition(self) -> list[tuple[str, str]]:
         return [("partition", self._partition)] if self._partition else []

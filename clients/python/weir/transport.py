@@ -69,6 +69,7 @@ class Request:
     is_wanted: Callable[[], bool] = lambda: True  #: it is not retried once this returns False
     can_shrink: bool = False  #: it is not retried after a timeout, because its sender can split it
     has_own_traces: bool = False  #: it is not sent by the caller of its events, and so is in no trace
+    needs_start: bool = False  #: of a stream from "latest", which has begun only if its head has a cursor
 
     @property
     def reads(self) -> bool:
