@@ -17,7 +17,7 @@ const ignore = () => {};
 const kSent = {
   id: "o-1", source: "shop", key: "k", headers: {tenant: "7"}, contentType: "application/x+json", tombstone: true,
   created: kTime, keyBytes: new Uint8Array([255]), rawHeaders: [{name: "A", value: null}], delay: 5_000,
-  deliverAt: kTime, last: true, ttl: 5_000, replace: true, expect: 3, idempotencyKey: "b-1", consistency: "linear",
+  deliverAt: kTime, last: true, ttl: 5_000, replace: true, expect: 3, idempotencyKey: "b-1", consistency: "stale",
   from: 4, until: 5, order: "key", limit: 6, partition: 1, lanes: 8, max: 2, lease: 7_000, topic: "b", reason: "why",
   dryRun: true, count: false, through: "eaaaaaaaa.0", next: 2, query: {a: 1}, body: {a: 1}, data: 2,
   publish: [{topic: "b", data: 2}], commit: {group: "g", cursor: "eaaaaaaaa.1"}, token: "secret",
@@ -117,7 +117,7 @@ const kPlaces = {
     use: (options) => weir.read("a", options),
   },
   subscribe: {
-    own: `from until key source headers partition removals reconnectFor onNotice ${kCall}`,
+    own: `from until key source headers partition consistency removals reconnectFor onNotice ${kCall}`,
     use: (options) => weir.subscribe("a", merged({onNotice: ignore}, options)).next(),
   },
   table: {own: `onChange onLive reconnectFor ${kCall}`, use: (options) => weir.table("a", options).ready()},

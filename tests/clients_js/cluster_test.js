@@ -12,12 +12,12 @@ test("a cluster whose leader dies", async (t) => {
   const cluster = await startCluster(t);
   const weir = cluster.connect({servers: cluster.servers[0]});
 
-  await t.test("a client reads its own writes on every member", async () => {
+  await t.test("a client reads every acknowledged write on every member", async () => {
     await waitUntil(cluster.isWhole, "every broker is ready");
     for (const server of cluster.servers) {
       const own = cluster.connect({servers: server, learnMembers: false, transport: "websocket"});
       for (const n of numbersTo(20)) {
-        await own.publish("own", n, {key: server});
+        await (n % 2 ? own : weir).publish("own", n, {key: server});
         const table = own.table("own");
         const [event] = await Promise.all([own.getKey("own", server), table.ready()]);
         table.close();

@@ -4,13 +4,16 @@ import assert from "node:assert/strict";
 import {test} from "node:test";
 
 import {eventAt} from "./faulty_server.js";
-import {fakeBroker, inVirtualTime} from "./virtual_time.js";
+import {fakeBroker, inVirtualTime, problem} from "./virtual_time.js";
 
 globalThis.document = {};
 const {connect} = await import("../../clients/js/weir.js");
 
-/** Returns a client, and its sockets so far. `serve(message, socket)` gets what it sends, once it is subscribed. */
-function browser(serve, options) {
+/**
+ * Returns a client, and its sockets so far. `serve(message, socket)` gets what it sends, once it is subscribed.
+ * `greet(sub, socket)` may return another response to a `sub`.
+ */
+function browser(serve, options, greet = () => undefined) {
   const sockets = [];
   globalThis.fetch = fakeBroker(() => assert.fail("a subscription has used fetch()")).fetch;
   globalThis.WebSocket = class {
@@ -25,7 +28,9 @@ function browser(serve, options) {
     send(text) {
       const message = JSON.parse(text);
       this.sent.push(message);
-      if (message.op === "sub") this.say({op: "subscribed", sid: message.sid, cursor: "eaaaaaaaa.0"});
+      if (message.op === "sub") {
+        this.say({sid: message.sid, ...(greet(message, this) ?? {op: "subscribed", cursor: "eaaaaaaaa.0"})});
+      }
       serve(message, this);
     }
     say(message) {
@@ -90,4 +95,32 @@ test("after goaway, each subscription resumes behind its own cursor", (t) => inV
   assert.deepEqual(others.filter(({op}) => op === "sub").map(({topic, from, key}) => `${topic} ${from} ${key}`).sort(),
       ["a after:e.5 k", "b,c/+ after:e.7 k"]);
   await Promise.all(subscriptions.map((events) => events.return()));
+}));
+
+test("a goaway in place of `subscribed` leads to the next member at once", (t) => inVirtualTime(t, async () => {
+  const greet = (_, socket) => (socket.number === 1 ? {op: "goaway", to: null} : undefined);
+  const {weir, sockets} = browser(() => {}, {}, greet);
+  const events = weir.subscribe("a", {from: -1});
+  await events.subscribed();
+  assert.ok(performance.now() < 1_000, `after ${performance.now()} ms`);
+  assert.deepEqual(sockets[1].sent.map(({from, consistency}) => [from, consistency]), [["-1", "linear"]]);
+  await events.return();
+}));
+
+test("where `sub` takes no consistency, its member passes a barrier first", (t) => inVirtualTime(t, async () => {
+  const refusal = {op: "error", problem: {type: "urn:weir:problem:bad-request", status: 400, name: "consistency"}};
+  const steps = [];
+  const {fetch} = fakeBroker(({url}, count) => {
+    steps.push(`${url.host} ${url.searchParams.get("consistency")} read`);
+    return count === 1 ? problem(503, "no-leader", {safe_to_retry: true}) : Response.json({topics: []});
+  });
+  const {weir} = browser(() => {}, {fetch, transport: "websocket"}, ({consistency}, {url}) => {
+    if (consistency) return refusal;
+    steps.push(`${new URL(url).host} sub`);
+    return undefined;
+  });
+  const events = weir.subscribe("a");
+  await events.subscribed();
+  assert.deepEqual(steps, ["a.example linear read", "b.example linear read", "b.example sub"]);
+  await events.return();
 }));

@@ -21,7 +21,7 @@ TIME = "2030-01-31T09:00:00Z"
 SENT = {
     **{"topic": "other", "data": 2, "events": [2], "id": "o-1", "source": "shop", "key": "k2", "expect": 3, "next": 4},
     **{"headers": {"tenant": "7"}, "content_type": "application/x+json", "delay": 5, "deliver_at": TIME, "ttl": 5},
-    **{"replace": True, "last": True, "linear": True, "idempotency_key": "b-1", "from_": "earliest", "until": 5},
+    **{"replace": True, "last": True, "idempotency_key": "b-1", "from_": "earliest", "until": 5},
     **{"order": "topic", "limit": 6, "partition": 1, "method": "PUT", "path": "/v1/topics/b", "body": {"a": 1}},
     **{"max": 2, "lease": 7, "lanes": 8, "start": 1, "reason": "why", "dry_run": True, "cursor": "earliest"},
     **{"action": "retry", "offset": 9, "max_deliveries": 3, "span": 9, "count": False, "name": "other"},
@@ -34,7 +34,7 @@ KEPT = {
     **{"timeout": 50, "reconnect": 50, "token_retry": 1, "token_file": None, "ca_file": None, "server": None},
     **{"queue_bytes": 1000, "repeatable": True, "wait": 0, "renew_for": 1, "prefetch": True, "concurrency": 1},
     **{"on_change": print, "on_live": print, "on_gap": print, "on_error": print, "handler": print},
-    **{"stop": threading.Event(), "upto": None},
+    **{"stop": threading.Event(), "upto": None, "linear": True},
 }
 # What a call has where its parameter has no default.
 NEEDED = {

@@ -45,6 +45,11 @@ ExitCode no_such_offset(const ReadOptions& options, const Invocation& invocation
   return refuse(text + "; its next offset is " + std::to_string(next));
 }
 
+/// A broker refuses every other offset without its partition, but takes `from=0` for all of them.
+ExitCode needs_partition(const ReadOptions& options) {
+  return refuse(options.topic + " has several partitions, each with its own offsets; write PARTITION:OFFSET");
+}
+
 ExitCode report_read(const ReadOptions& options, const Invocation& invocation, const client::Error& error) {
   const bool is_past_end = error.problem && error.problem->name() == "offset-out-of-range";
   return is_past_end ? no_such_offset(options, invocation, std::nullopt) : report(error);
@@ -54,6 +59,7 @@ ExitCode report_read(const ReadOptions& options, const Invocation& invocation, c
 ExitCode get_raw(const ReadOptions& options, const Invocation& invocation) {
   const auto response = fetch(invocation, event_target(options), "application/octet-stream");
   if (!response) { return report_read(options, invocation, response.error()); }
+  if (!options.partition && !response->header("Weir-Partition").empty()) { return needs_partition(options); }
   const auto offset = offset_header(*response, "Weir-Offset");
   const auto next = offset_header(*response, "Weir-Next");
   const bool is_other = offset ? offset != options.offset : next && next != options.offset + 1;
@@ -71,6 +77,7 @@ ExitCode run_get(const ReadOptions& options, const Invocation& invocation) {
   if (line.empty()) { return no_such_offset(options, invocation, offset_header(*response, "Weir-Next")); }
   const auto event = client::decode_event(line);
   if (!event) { return report(event.error()); }
+  if (!options.partition && event->has_partitions) { return needs_partition(options); }
   if (event->offset != options.offset) { return no_such_offset(options, invocation, event->offset); }
   print_data(format == Format::table ? event_line(*event) : event->json + "\n");
   return ExitCode::ok;
