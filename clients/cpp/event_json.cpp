@@ -7,19 +7,11 @@
 #include "clients/cpp/json_fields.hpp"
 #include "clients/cpp/json_slices.hpp"
 #include "clients/cpp/text.hpp"
-#include "values/json_slices.hpp"
-#include "values/quantity.hpp"
 #include "values/typed.hpp"
 #include "values/utf8.hpp"
 
 namespace weir::client {
 namespace {
-
-/// As the broker decides it: the case of a media type does not matter (RFC 9110 §8.3.1).
-bool is_json_type(std::string_view content_type) {
-  const std::string type = values::lower(values::trim(content_type.substr(0, content_type.find(';'))));
-  return type == "application/json" || type.ends_with("+json");
-}
 
 void add_member(std::string& line, std::string_view name, std::string_view value) {
   if (value.empty()) { return; }
@@ -85,16 +77,6 @@ void add_record_members(std::string& line, const OutgoingEvent& event) {
   line += ']';
 }
 
-std::optional<std::string> base64_member(const boost::json::object& object, const std::string& name) {
-  return json_text(object, name + "_base64").and_then(base64_decode);
-}
-
-RawHeader raw_header_from(const boost::json::object& header) {
-  auto value = base64_member(header, "value");
-  return {.name = base64_member(header, "name").value_or(text_or(header, "name")),
-          .value = value ? std::move(value) : json_text(header, "value")};
-}
-
 /// A duplicate has no offset if retention has removed its original.
 std::optional<Published> published_from(const boost::json::object& object) {
   const auto offset = json_u64(object, "offset");
@@ -117,33 +99,23 @@ std::string span_text(std::optional<std::chrono::milliseconds> span) {
   return span ? std::to_string(span->count()) + "ms" : "";
 }
 
-std::optional<std::chrono::milliseconds> ttl_from(const boost::json::object& event) {
-  const auto text = json_text(event, "ttl");
-  const auto ms = text ? values::parse_span_ms(*text) : std::nullopt;
-  if (!ms) { return std::nullopt; }
-  return std::chrono::milliseconds(static_cast<std::int64_t>(*ms));
-}
-
-std::optional<BatchPart> batch_part_from(const boost::json::object& event) {
-  const auto* const found = json_at(event, "batch");
-  if (found == nullptr || !found->is_object()) { return std::nullopt; }
-  const boost::json::object& part = found->get_object();
-  return BatchPart{.id = text_or(part, "id"),
-                   .index = json_u64(part, "index").value_or(0),
-                   .size = json_u64(part, "size").value_or(0)};
-}
-
 }  // namespace
+
+bool is_json_type(std::string_view content_type) {
+  const std::string type = values::lower(values::trim(content_type.substr(0, content_type.find(';'))));
+  return type == "application/json" || type.ends_with("+json");
+}
 
 std::optional<std::uint64_t> cursor_position(std::string_view cursor) {
   // `<epoch>.[<baseline>_]<position>[~<gap told>][-<events left>]`
-  if (!cursor.contains('.')) { return std::nullopt; }
-  const auto before = cursor.find_last_of("._");
-  const auto digits = cursor.substr(before + 1, cursor.find_first_of("~-", before) - before - 1);
+  const std::size_t dot = cursor.rfind('.');
+  if (dot == std::string_view::npos) { return std::nullopt; }
+  const std::size_t line = cursor.find('_', dot);
+  cursor.remove_prefix((line == std::string_view::npos ? dot : line) + 1);
   std::uint64_t position = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), position);
-  if (digits.empty() || error != std::errc{} || end != digits.data() + digits.size()) { return std::nullopt; }
-  return position;
+  const auto [end, error] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), position);
+  const bool is_whole = end == cursor.data() + cursor.size() || *end == '~' || *end == '-';
+  return error == std::errc{} && is_whole ? std::optional(position) : std::nullopt;
 }
 
 Result<std::string> encode_line(const OutgoingEvent& event) {
@@ -209,85 +181,6 @@ Result<BatchPublished> decode_batch(std::string_view body, std::string_view topi
     batch.add(*std::move(published));
   }
   return batch;
-}
-
-namespace {
-
-std::string json_without_frame_fields(std::string_view line) {
-  std::string json = "{";
-  for (const auto& [name, value] :
-       values::json_members(line).value_or(std::vector<std::pair<std::string_view, std::string_view>>{})) {
-    if (name == "op" || name == "sid") { continue; }
-    json.append(json.size() == 1 ? "\"" : ",\"").append(name).append("\":").append(value);
-  }
-  return json + "}";
-}
-
-/// Returns the payload. A JSON string is text if the event's type says so. Without a type it is JSON that happens to be
-/// a string, as it would be if the line were published again.
-Result<std::string> payload_of(const boost::json::object& object, std::string_view line) {
-  if (const auto encoded = json_text(object, "data_base64")) {
-    auto bytes = base64_decode(*encoded);
-    if (!bytes) { return failure(errc::bad_answer, "data_base64 of an event cannot be decoded"); }
-    return std::move(*bytes);
-  }
-  const std::string_view data = json_member(line, "data").value_or(std::string_view{});
-  if (is_json_type(json_text(object, "content_type").value_or("application/json"))) { return std::string(data); }
-  return json_string(data).value_or(std::string(data));
-}
-
-enum class EventState : std::uint8_t { stored, waiting };
-
-Result<ReceivedEvent> event_from(std::string_view line, EventState state) {
-  const auto object = json_object_without(line, "data");
-  const auto topic = object ? json_text(*object, "topic") : std::nullopt;
-  const auto offset = object ? json_u64(*object, "offset") : std::nullopt;
-  if (!topic || (!offset && state == EventState::stored)) {
-    return failure(errc::bad_answer, "an event has no topic or offset: " + std::string(line.substr(0, 200)));
-  }
-  auto data = payload_of(*object, line);
-  if (!data) { return std::unexpected(std::move(data.error())); }
-  const auto key_bytes = base64_member(*object, "key");
-  return ReceivedEvent{.topic = *topic,
-                       .offset = offset.value_or(0),
-                       .position = json_u64(*object, "position"),
-                       .cursor = json_text(*object, "cursor").value_or(""),
-                       .id = json_text(*object, "id"),
-                       .time = json_text(*object, "time").value_or(""),
-                       .data = std::move(*data),
-                       .json = json_without_frame_fields(line),
-                       .key = key_bytes.value_or(text_or(*object, "key")),
-                       .tombstone = json_bool(*object, "tombstone").value_or(false),
-                       .partition = json_partition(*object),
-                       .created = text_or(*object, "created"),
-                       .key_bytes = key_bytes,
-                       .raw_headers = list_from(*object, "raw_headers", raw_header_from),
-                       .last = json_bool(*object, "last").value_or(false),
-                       .ttl = ttl_from(*object),
-                       .batch = batch_part_from(*object),
-                       .has_partitions = json_has_partitions(*object)};
-}
-
-}  // namespace
-
-Result<ReceivedEvent> decode_event(std::string_view line) {
-  return event_from(line, EventState::stored);
-}
-
-Result<std::vector<ReceivedEvent>> decode_events(std::string_view body) {
-  const auto items = values::json_items(json_member(body, "events").value_or(""));
-  if (!items) { return not_a("a list of events", body); }
-  std::vector<ReceivedEvent> events;
-  for (const std::string_view item : *items) {
-    auto event = decode_event(item);
-    if (!event) { return std::unexpected(std::move(event.error())); }
-    events.push_back(*std::move(event));
-  }
-  return events;
-}
-
-Result<ReceivedEvent> decode_waiting_event(std::string_view line) {
-  return event_from(line, EventState::waiting);
 }
 
 Headers trace_of(const ReceivedEvent& event) {

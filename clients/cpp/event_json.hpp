@@ -8,6 +8,9 @@
 /// Converts between the JSON of docs/api/reading.md and the values of event.hpp.
 namespace weir::client {
 
+/// As a broker decides it: the case of a media type does not matter (RFC 9110 §8.3.1).
+[[nodiscard]] bool is_json_type(std::string_view content_type);
+
 /// Returns one ndjson line with its line break. The data keeps every byte: what a line cannot carry as it is goes as
 /// `data_base64`.
 [[nodiscard]] Result<std::string> encode_line(const OutgoingEvent& event);

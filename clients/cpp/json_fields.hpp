@@ -89,6 +89,11 @@ inline std::unexpected<Error> not_a(std::string_view what, std::string_view body
 
 /// The text of a JSON string with its quotes; nothing if `json` is another value.
 inline std::optional<std::string> json_string(std::string_view json) {
+  // Most strings have no escape, and need no parser.
+  if (json.starts_with('"') && json.find('"', 1) == json.size() - 1 && !json.contains('\\')) {
+    return std::string(json.substr(1, json.size() - 2));
+  }
+  if (json.empty()) { return std::nullopt; }
   boost::system::error_code error;
   const auto value = boost::json::parse(boost::json::string_view(json.data(), json.size()), error);
   if (error || !value.is_string()) { return std::nullopt; }

@@ -79,7 +79,7 @@ Result<std::optional<Notice>> Subscription::next(milliseconds timeout) {
     if (!in_time) { return std::unexpected(in_time.error()); }
     if (!*in_time) { return std::nullopt; }
   }
-  Notice notice = std::move(pending_.front());
+  Result<std::optional<Notice>> notice(std::in_place, std::move(pending_.front()));
   pending_.pop_front();
   return notice;
 }
@@ -236,6 +236,8 @@ Result<void> Subscription::on_lost(std::string why) {
 }
 
 Result<void> Subscription::handle(const std::string& frame) {
+  // Brokers write `op` first, so an event is not scanned for it.
+  if (frame.starts_with(R"({"op":"event",)")) { return on_event(frame); }
   const auto quoted = json_member(frame, "op");
   const std::string_view op =
       quoted && quoted->size() >= 2 ? quoted->substr(1, quoted->size() - 2) : std::string_view{};

@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
+#include <boost/asio/compose.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/beast/core/buffers_to_string.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/websocket/stream.hpp>
+#include <utility>
 
+#include "clients/cpp/frame_buffer.hpp"
 #include "clients/cpp/process_local.hpp"
 #include "clients/cpp/transport.hpp"
 
@@ -30,6 +34,66 @@ constexpr const char* kOfParent = "the connection belongs to the parent process"
 
 }  // namespace
 
+/// The stream below Beast, which reads through a FrameBuffer.
+class ReadAhead {
+ public:
+  using executor_type = tls::Stream::executor_type;
+
+  explicit ReadAhead(tcp::socket socket) : stream_(std::move(socket)) {}
+
+  executor_type get_executor() { return stream_.get_executor(); }
+  tls::Stream& next_layer() { return stream_; }
+  FrameBuffer& frames() { return frames_; }
+
+  template <class Buffers, class Token>
+  auto async_read_some(const Buffers& buffers, Token&& token) {
+    return asio::async_compose<Token, void(error_code, std::size_t)>(Read<Buffers>{this, buffers}, token,
+                                                                     stream_.socket());
+  }
+  template <class Buffers, class Token>
+  auto async_write_some(const Buffers& buffers, Token&& token) {
+    return stream_.async_write_some(buffers, std::forward<Token>(token));
+  }
+  template <class Handler>
+  friend void async_teardown(beast::role_type role, ReadAhead& self, Handler&& handler) {
+    tls::async_teardown(role, self.stream_, std::forward<Handler>(handler));
+  }
+
+ private:
+  template <class Buffers>
+  struct Read {
+    ReadAhead* layer;
+    Buffers wanted;
+    bool has_waited = false;
+    std::size_t copied = 0;
+
+    template <class Self>
+    void operator()(Self& self, error_code error = {}, std::size_t received = 0) {
+      FrameBuffer& frames = layer->frames_;
+      frames.add(received);
+      const std::size_t size_max = asio::buffer_size(wanted);
+      if (copied == 0) {
+        const std::string_view piece = frames.take_piece(size_max);
+        copied = asio::buffer_copy(wanted, asio::buffer(piece.data(), piece.size()));
+      }
+      const bool may_complete = std::exchange(has_waited, true);
+      if (copied == 0 && size_max > 0 && !error) {
+        const std::span<char> space = frames.space();
+        layer->stream_.async_read_some(asio::buffer(space.data(), space.size()), std::move(self));
+      } else if (may_complete) {
+        const std::size_t size = copied;
+        self.complete(error, size);
+      } else {
+        // Asio never calls a handler from within the call that began the operation.
+        asio::post(layer->get_executor(), std::move(self));
+      }
+    }
+  };
+
+  tls::Stream stream_;
+  FrameBuffer frames_;
+};
+
 struct WebSocket::Impl {
   /// Runs until `done()` or the deadline.
   template <class Done>
@@ -42,7 +106,7 @@ struct WebSocket::Impl {
     return true;
   }
 
-  Deadline last_progress() { return watch.look(stream.next_layer().socket().native_handle()); }
+  Deadline last_progress() { return watch.look(stream.next_layer().next_layer().socket().native_handle()); }
 
   /// Pings a silent server. Returns false if it stays silent.
   bool keep_alive() {
@@ -77,7 +141,7 @@ struct WebSocket::Impl {
 
   Creator creator;
   asio::io_context io{1};
-  ws::stream<tls::Stream, false> stream{tcp::socket(io)};  // false: it offers no compression
+  ws::stream<ReadAhead, false> stream{tcp::socket(io)};  // false: it offers no compression
   beast::flat_buffer buffer;
   error_code read_error;
   bool reading = false;  // an async_read is under way
@@ -106,7 +170,7 @@ std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpo
                                                                      std::chrono::milliseconds silence_max,
                                                                      std::string_view cluster_id) {
   std::unique_ptr<Impl, Delete> impl(new Impl);
-  tls::Stream& connection = impl->stream.next_layer();
+  tls::Stream& connection = impl->stream.next_layer().next_layer();
   if (auto connected = connect_to(endpoint, trust, impl->io, connection, {deadline, silence_max}); !connected) {
     TransportError& error = connected.error();
     return std::unexpected(ConnectError{std::move(error.text), std::nullopt, error.certificate_refused});
@@ -130,6 +194,7 @@ std::expected<WebSocket, WebSocket::ConnectError> WebSocket::connect(const Endpo
         ConnectError{endpoint.text() + ": " + error.message(), response_of(response, response.body())});
   }
   if (error) { return std::unexpected(ConnectError{endpoint.text() + ": " + error.message(), std::nullopt}); }
+  impl->stream.next_layer().frames().begin_frames();
   return WebSocket(std::move(impl));
 }
 
@@ -147,7 +212,7 @@ std::expected<void, std::string> WebSocket::send(std::string_view message, Deadl
   const Deadline began = Clock::now();
   while (!impl_->run_until(std::min(deadline, impl_->watch.next_look()), [&] { return !impl_->writing; })) {
     if (Clock::now() < std::min(deadline, std::max(began, impl_->last_progress()) + silence_max)) { continue; }
-    beast_close_socket(impl_->stream.next_layer());
+    beast_close_socket(impl_->stream.next_layer().next_layer());
     impl_->run_until(Clock::now() + std::chrono::seconds(1), [&] { return !impl_->writing; });
     return std::unexpected("sending took too long");
   }
@@ -156,11 +221,16 @@ std::expected<void, std::string> WebSocket::send(std::string_view message, Deadl
 }
 
 std::expected<std::optional<std::string>, std::string> WebSocket::receive(Deadline deadline) {
+  const bool is_between_messages = !impl_->reading && !impl_->arrived;
+  if (const auto whole = is_between_messages ? impl_->stream.next_layer().frames().take_message() : std::nullopt) {
+    impl_->last_kind = whole->kind;
+    return std::string(whole->payload);
+  }
   if (impl_->creator.is_another_process()) { return std::unexpected(kOfParent); }
-  if (!impl_->reading && !impl_->arrived) { impl_->start_reading(); }
+  if (is_between_messages) { impl_->start_reading(); }
   while (!impl_->run_until(std::min(deadline, impl_->watch.next_look()), [&] { return impl_->arrived; })) {
     if (Clock::now() >= impl_->watch.next_look() && !impl_->keep_alive()) {
-      beast_close_socket(impl_->stream.next_layer());
+      beast_close_socket(impl_->stream.next_layer().next_layer());
       return std::unexpected("no response to a ping");
     }
     if (Clock::now() >= deadline) { return std::nullopt; }

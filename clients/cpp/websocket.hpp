@@ -14,7 +14,8 @@ namespace weir::client {
 enum class MessageKind : std::uint8_t { text = 1, binary = 2 };
 
 /// One WebSocket connection. Calls block, up to their deadline. One thread at a time; pings are answered while a call
-/// runs. Starts no thread. After fork(), the connection stays the parent's: in the child, `send` and `receive` fail.
+/// runs. Starts no thread. After fork(), the connection stays the parent's: in the child, `send` fails, and so does
+/// `receive` after the messages that had arrived.
 class WebSocket {
  public:
   /// An event of 1 MiB is at most 6 MiB once every byte is escaped.

@@ -87,6 +87,22 @@ TEST(DecodeEvent, JsonPayloadKeepsItsBytes) {
       R"({"cursor":"e7.9","topic":"t","offset":3,"id":"i","time":"x","data":{"n":1.0,"big":12345678901234567890123}})");
 }
 
+TEST(DecodeEvent, ALoneSurrogateInAJsonPayloadPassesThrough) {
+  for (const std::string data : {R"("\ud83d")", R"({"cut":"a\ud83d"})"}) {
+    const std::string line = R"({"topic":"t","offset":0,"content_type":"application/json","data":)" + data + "}";
+    const auto event = decode_event(line);
+    ASSERT_TRUE(event) << event.error().text;
+    EXPECT_EQ(event->data, data);
+    EXPECT_EQ(event->json, line);
+    EXPECT_EQ(round_trip(data, "application/json"), data);
+  }
+}
+
+TEST(DecodeEvent, PartitionZeroIsToldFromNone) {
+  EXPECT_TRUE(decode_event(R"({"topic":"t","partition":0,"offset":0})")->has_partitions);
+  EXPECT_FALSE(decode_event(R"({"topic":"t","offset":0})")->has_partitions);
+}
+
 TEST(DecodeEvent, StringIsTextOnlyWhenItsTypeSaysSo) {
   EXPECT_EQ(decode_event(R"({"topic":"t","offset":0,"content_type":"text/plain","data":"h\u0069"})")->data, "hi");
   EXPECT_EQ(decode_event(R"({"topic":"t","offset":0,"data":"hi"})")->data, "\"hi\"");

@@ -26,11 +26,16 @@ std::string count_text(std::optional<std::uint64_t> missed) {
 /// Prints what happens; counts events.
 class Printer {
  public:
-  Printer(Format format, Label label) : format_(format), label_(label) {}
+  Printer(Format format, Label label)
+      : format_(format),
+        label_(label),
+        passes_lines_((format == Format::json || format == Format::ndjson) && !is_terminal(Stream::data)) {}
 
   void operator()(const client::ReceivedEvent& event) {
     ++events_;
-    print_raw(event_text(event, format_, label_));
+    if (!passes_lines_) { return print_raw(event_text(event, format_, label_)); }
+    print_raw(event.json);
+    print_raw("\n");
   }
   void operator()(const client::Lost& lost) const {
     say("connection lost (" + escape(lost.why) + "), going on elsewhere");
@@ -52,6 +57,7 @@ class Printer {
  private:
   Format format_;
   Label label_;
+  bool passes_lines_;  // only a terminal needs escapes in JSON
   std::uint64_t events_ = 0;
   bool has_missed_events_ = false;
 };

@@ -22,9 +22,14 @@ constexpr std::array<std::string_view, 9> kMembersNotCopied = {"partition", "off
 using JsonMembers = std::vector<std::pair<std::string_view, std::string_view>>;
 
 std::string object_of(const JsonMembers& members) {
+  std::size_t size = 2;
+  for (const auto& [name, value] : members) { size += name.size() + value.size() + 4; }
   std::string json = "{";
+  json.reserve(size);
   for (const auto& [name, value] : members) {
-    json.append(json.size() == 1 ? "\"" : ",\"").append(name).append("\":").append(value);
+    if (json.size() > 1) { json += ','; }
+    json += '"';
+    json.append(name).append("\":").append(value);
   }
   json += '}';
   return json;
@@ -69,18 +74,21 @@ std::optional<std::string> mirrored_event(const client::ReceivedEvent& event, st
   JsonMembers headers = values::json_members(value_of(members, "headers")).value_or(JsonMembers{});
 
   std::string route = client::json_string(value_of(headers, values::kMirrorRouteHeader)).value_or("");
-  if (("," + route + ",").contains("," + std::string(target_epoch) + ",")) { return std::nullopt; }
+  if (!route.empty() && ("," + route + ",").contains("," + std::string(target_epoch) + ",")) { return std::nullopt; }
   route.append(route.empty() ? "" : ",").append(epoch_of_cursor(event.cursor));
   const std::string route_json = client::json_quoted(route);
 
   const bool has_time = !event.created.empty() || !value_of(headers, values::kMirrorCreatedHeader).empty();
   if (!has_time) { headers.emplace_back(values::kMirrorCreatedHeader, value_of(members, "time")); }
   set_member(headers, values::kMirrorRouteHeader, route_json);
-  const std::string origin_json = client::json_quoted(
-      origin_text(epoch_of_cursor(event.cursor), client::cursor_position(event.cursor).value_or(0)));
+  std::string origin_json;
   const std::string ttl_json = event.ttl ? '"' + std::to_string(event.ttl->count()) + "ms\"" : "";
-  if (kind == CopyKind::standby) { set_member(headers, values::kMirrorOriginHeader, origin_json); }
-  if (kind == CopyKind::standby && event.ttl) { set_member(headers, values::kMirrorTtlHeader, ttl_json); }
+  if (kind == CopyKind::standby) {
+    origin_json = client::json_quoted(
+        origin_text(epoch_of_cursor(event.cursor), client::cursor_position(event.cursor).value_or(0)));
+    set_member(headers, values::kMirrorOriginHeader, origin_json);
+    if (event.ttl) { set_member(headers, values::kMirrorTtlHeader, ttl_json); }
+  }
   const std::string headers_json = object_of(headers);
 
   keep_copied_members(members);
