@@ -97,7 +97,8 @@ BatchPublished published_of(const wire::PublishView& batch, std::span<const wire
                                  .time = {},
                                  .duplicate = duplicate,
                                  .deliver_at = {},
-                                 .partition = results[n].partition});
+                                 .partition = results[n].partition,
+                                 .has_partitions = results[n].has_partitions});
     (duplicate ? published.duplicates : published.stored) += 1;
   }
   return published;
