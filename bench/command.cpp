@@ -8,6 +8,7 @@
 #include <cmath>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <random>
 #include <utility>
 #include <vector>
@@ -16,6 +17,8 @@
 #include "bench/protocol.hpp"
 #include "bench/route.hpp"
 #include "bench/run.hpp"
+#include "bench/verdict.hpp"
+#include "bench/workers.hpp"
 #include "clients/cli/base/discovery.hpp"
 #include "clients/cli/base/invocation.hpp"
 #include "clients/cli/base/stop_signals.hpp"
@@ -68,6 +71,7 @@ struct Command {
   explicit Command(cli::ExitCode& code) : invocation(code) {}
   cli::Invocation invocation;
   BenchOptions options;
+  std::optional<WorkerOptions> workers;  ///< `group`, which fills its topic as `sub` does
   std::string protocol;
   std::string data = "text";
   std::string repeats = "0%";
@@ -290,29 +294,6 @@ Result<void> fill_topic(const BenchOptions& options, Targets& targets, const std
   return {};
 }
 
-/// Returns why the figures of this run cannot be taken as they are, if there is a reason.
-Result<void> verdict_on(const BenchOptions& options, const Tally& tally) {
-  if (tally.failure) { return std::unexpected(*tally.failure); }
-  const bool has_measured = (options.readers > 0 ? tally.delivered : tally.acknowledged) > 0;
-  if (tally.interrupted) {
-    if (has_measured) { return {}; }
-    return failure(errc::refused, "interrupted before anything was measured");
-  }
-  if (options.stored && (tally.totals.undelivered > 0 || !has_measured)) {
-    return failure(errc::refused, fmt::format("only {} events could be read from {}; check --topic and --events",
-                                              tally.totals.delivered / options.readers, options.topic));
-  }
-  if (tally.totals.undelivered > 0) {
-    return failure(errc::bad_answer,
-                   fmt::format("stored events were not delivered: {} are missing", tally.totals.undelivered));
-  }
-  // That everything is refused is a result too.
-  if (has_measured || tally.totals.refused > 0) { return {}; }
-  return failure(errc::refused, fmt::format("no event was {} within the {:.1f} s that were measured; raise --seconds{}",
-                                            options.readers > 0 ? "delivered" : "acknowledged", tally.seconds,
-                                            options.rate > 0 ? " or --rate" : ""));
-}
-
 /// Topics outside bench/ may hold the user's own events, so no command is offered for them.
 std::string removal_line(const BenchOptions& options, const cli::Invocation& invocation) {
   if (options.stored) { return {}; }
@@ -322,13 +303,28 @@ std::string removal_line(const BenchOptions& options, const cli::Invocation& inv
   return "clean up     weir topic rm --match 'bench/**'" + cli::broker_flags(invocation) + "\n";
 }
 
-Result<void> measure(Command& command, Targets& targets) {
+Result<void> measure_workers(const Command& command, const Targets& targets, client::ClientOptions settings,
+                             const std::atomic<bool>& stop) {
+  settings.servers.insert(settings.servers.begin(), targets.server());
+  if (!targets.proxies.empty()) { settings.learning = client::Learning::off; }
+  const WorkerTally tally = run_workers(command.options, *command.workers, settings, stop);
+  if (tally.finished > 0 || !tally.failure) {
+    cli::print_data(command.json ? workers_json(command.options, *command.workers, targets, tally)
+                                 : workers_text(command.options, *command.workers, targets, tally) +
+                                       removal_line(command.options, command.invocation));
+  }
+  if (tally.failure) { return std::unexpected(*tally.failure); }
+  return {};
+}
+
+Result<void> measure(Command& command, Targets& targets, const client::ClientOptions& settings) {
   BenchOptions& options = command.options;
   std::atomic<bool> stop{false};
   const cli::StopSignals signals([&stop] { stop = true; }, kStopGrace);
   if (options.work == Work::sub && !options.stored) {
     if (auto filled = fill_topic(options, targets, stop); !filled) { return filled; }
   }
+  if (command.workers) { return measure_workers(command, targets, settings, stop); }
   const Tally tally = run_in_view(options, targets, "measuring", stop);
   // A topic that the user has named may hold other events than --payload describes.
   if (options.work == Work::sub && tally.delivered > 0 && options.topic != "bench/" + options.run) {
@@ -355,7 +351,7 @@ Result<void> run(const CLI::App& verb, Command& command) {
   for (const std::string& warning : targets->warnings) {
     cli::say("weir: these figures are not those of durable writes; " + cli::escape(warning));
   }
-  return measure(command, *targets);
+  return measure(command, *targets, *settings);
 }
 
 /// Converts `1KiB` to bytes. Other text stays, for the option's own check.
@@ -371,7 +367,8 @@ void add_numbers(CLI::App& verb, BenchOptions& options) {
       ->transform(in_bytes, "", "")
       ->check(CLI::Range(kStampSize, kPayloadMax))
       ->capture_default_str();
-  verb.add_option("--seconds", options.seconds, "How long to measure, such as 10 or 1m; a maximum for `sub`")
+  verb.add_option("--seconds", options.seconds,
+                  "How long to measure, such as 10 or 1m; a maximum for `sub` and `group`")
       ->transform(cli::in_seconds, "", "")
       ->check(CLI::Range(0.1, 3'600.0))
       ->capture_default_str();
@@ -416,7 +413,8 @@ void add_content(CLI::App& verb, Command& command) {
       ->allow_extra_args(false);
 }
 
-void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::string& what) {
+std::shared_ptr<Command> add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::string& what,
+                                  std::string_view name = {}) {
   const auto command = std::make_shared<Command>(exit_code);
   BenchOptions& options = command->options;
   options.work = work;
@@ -425,7 +423,7 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
   if (work == Work::sub) { options.events = kReadEvents; }
   if (work == Work::sub) { options.warm_up_s = 0; }
   command->protocol = work == Work::sub ? "ndjson" : "ws";
-  auto* verb = bench.add_subcommand(std::string(to_string(work)), what);
+  auto* verb = bench.add_subcommand(std::string(name.empty() ? to_string(work) : name), what);
   cli::add_broker_options(*verb, command->invocation);
   verb->add_option("--protocol", command->protocol,
                    "http or ndjson, with one request in flight on each connection; ws or bin, with many")
@@ -462,6 +460,22 @@ void add_verb(CLI::App& bench, cli::ExitCode& exit_code, Work work, const std::s
     const auto done = run(*verb, *command);
     command->invocation.exit_code = done ? cli::ExitCode::ok : cli::report(done.error());
   });
+  return command;
+}
+
+void add_group_verb(CLI::App& bench, cli::ExitCode& exit_code) {
+  const auto command = add_verb(bench, exit_code, Work::sub,
+                                "Publish events, and measure how fast a group's workers finish them", "group");
+  CLI::App& verb = *bench.get_subcommand("group");
+  for (const char* const name : {"--protocol", "--stored", "--readers"}) { verb.remove_option(verb.get_option(name)); }
+  verb.get_option("--events")->description("Events to publish first and then finish; by default at most 256 MiB");
+  WorkerOptions& workers = command->workers.emplace();
+  verb.add_option("--workers", workers.workers, "Workers, each with a connection of its own")
+      ->check(CLI::Range(1, 512))
+      ->capture_default_str();
+  verb.add_option("--max", workers.claim_events, "Events in a claim")
+      ->check(CLI::Range(1, 1000))
+      ->capture_default_str();
 }
 
 }  // namespace
@@ -473,6 +487,7 @@ void add_bench(CLI::App& root, cli::ExitCode& exit_code) {
   add_verb(*bench, exit_code, Work::sub, "Publish events, and measure how fast they are read; --stored only reads");
   add_verb(*bench, exit_code, Work::e2e, "Measure the time from sending an event to its arrival at a reader");
   add_verb(*bench, exit_code, Work::fanout, "The same as e2e with many readers");
+  add_group_verb(*bench, exit_code);
   bench->footer(
       "All requests go to the leader, or to the proxy that --server names. Ctrl-C prints the figures so far.\n"
       "The topics stay until you remove them: weir topic rm --match 'bench/**'");

@@ -6,6 +6,7 @@
 
 #include "bench/missed_rate.hpp"
 #include "bench/tally.hpp"
+#include "bench/workers.hpp"
 #include "clients/cpp/text.hpp"
 
 namespace weir::bench {
@@ -276,6 +277,26 @@ std::string report_json(const BenchOptions& options, const Targets& targets, con
     text += (text.ends_with('{') ? "" : ",") + client::json_quoted(name) + ":" + std::to_string(count);
   }
   return text + fmt::format("}},\"own_cpu_s\":{:.4f},\"nodes\":{}}}\n", tally.own_cpu_s, json_nodes(options, tally));
+}
+
+std::string workers_text(const BenchOptions& options, const WorkerOptions& workers, const Targets& targets,
+                         const WorkerTally& tally) {
+  return fmt::format("weir bench group: {} B, {} workers, claims of {}\n{:.1f} s; topic {}; {} nodes; durability {}\n",
+                     grouped(options.payload_size), workers.workers, workers.claim_events, tally.seconds, options.topic,
+                     targets.nodes.size(), targets.durability) +
+         fmt::format("{:<13}{}  {}/s  redelivered {}\n", "finished", grouped(tally.finished),
+                     rate_text(per_second(tally.finished, tally.seconds)), grouped(tally.redelivered)) +
+         latency_line("commit ms", tally.committing);
+}
+
+std::string workers_json(const BenchOptions& options, const WorkerOptions& workers, const Targets& targets,
+                         const WorkerTally& tally) {
+  return fmt::format(R"({{"bench":"group","topic":{},"payload":{},"workers":{},"max":{},"durability":{},)"
+                     R"("seconds":{:.3f},"finished":{},"finished_per_s":{:.1f},"redelivered":{},"commit_us":{}}})"
+                     "\n",
+                     client::json_quoted(options.topic), options.payload_size, workers.workers, workers.claim_events,
+                     client::json_quoted(targets.durability), tally.seconds, tally.finished,
+                     per_second(tally.finished, tally.seconds), tally.redelivered, json_latency(tally.committing));
 }
 
 }  // namespace weir::bench

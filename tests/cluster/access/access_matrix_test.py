@@ -238,6 +238,7 @@ connection ls                                     401     401    401      403   
 connection close there-7                          401     401    401      403        403     403     1      403
 bench pub --events 1 --warm-up 0                  401     401    401      403        403     403     0      403
 bench sub --events 1                              401     401    401      403        403     403     0      403
+bench group --events 1 --workers 1                401     401    401      403        403     403     0      403
 bench e2e --events 1 --warm-up 0                  401     401    401      403        403     403     0      403
 bench fanout --events 1 --warm-up 0 --readers 1   401     401    401      403        403     403     0      403
 """

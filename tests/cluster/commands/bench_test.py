@@ -211,6 +211,16 @@ class Bench(unittest.TestCase):
                 payloads = [event["data"] for event in self.leader.client.events(topic)]
                 self.assertEqual(payloads, [{"id": "own"}, 'said "id":"1"'] * 3)
 
+    def test_workers_finish_every_event_once_and_leave_no_group(self):
+        figures = bench_json(self, self.cluster, "group", "--events", 205, "--workers", 3, "--seconds", 3600)
+        self.assertEqual([figures[name] for name in ("finished", "redelivered", "workers", "max")], [205, 0, 3, 10])
+        self.assertGreaterEqual(figures["commit_us"]["count"], 21)
+        self.check_stored(figures["topic"], 205)
+        self.assertEqual(self.leader.client.get("/v1/groups").json()["groups"], [])
+        code, out, words = bench(self.cluster, "group", "--events", 5, "--max", 1, "--seconds", 3600)
+        self.assertEqual(code, 0, words)
+        self.assertRegex(out, r"8 workers, claims of 1\n.*\nfinished +5 .* redelivered 0\ncommit ms +p50 ")
+
     def check_costs(self, figures):
         self.assertEqual(figures["durability"], "quorum-disk")
         self.assertEqual([node["leads"] for node in figures["nodes"]].count(True), 1)
