@@ -79,8 +79,8 @@ TEST_P(RecordedLogs, GiveTheirOldDigests) {
 
 INSTANTIATE_TEST_SUITE_P(Released, RecordedLogs,
                          testing::Values("collisions_1", "collisions_2", "collisions_3", "collisions_4", "collisions_5",
-                                         "collisions_6", "collisions_7", "collisions_8", "workload_5", "workload_6",
-                                         "workload_8", "faults_8a", "faults_8b"),
+                                         "collisions_6", "collisions_7", "collisions_8", "collisions_9", "workload_5",
+                                         "workload_6", "workload_8", "faults_8a", "faults_8b"),
                          [](const testing::TestParamInfo<std::string>& each) { return each.param; });
 
 }  // namespace
