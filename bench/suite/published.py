@@ -232,51 +232,34 @@ def sizes(results: Results) -> str:
     return table(["what", "takes", "benchmark"], rows)
 
 
-def leading(results: Results) -> str:
-    def single_events(row: str) -> list[str]:
-        broker, durability = BROKERS[row]
-        rate = value(results.of("compare", "lasting", row), RATE)
-        return [broker.format_map(results.conditions), "single events", durability, rate]
-
-    weir, fsynced = BROKERS[SINGLY]
-    batches = [weir, "batches of 100", fsynced, value(results.flood(), f"last third, {RATE}")]
-    head = ["the rate that lasts: JSON of 200 bytes, with ids", "sent as", "before the ack", RATE]
-    return table(head, [batches, *map(single_events, (SINGLY, NATS, NATS_ALWAYS))])
+def sharing(results: Results) -> str:
+    of_one_kind, of_all_kinds = (results.of("mixed", mixed.THIS_DISK, row) for row in mixed.LOADS)
+    row = ["publishes, keyed batches, claims and workers together", ratio(of_all_kinds, of_one_kind, mixed.SHARED)]
+    return table(["load", "requests that share an fsync, × those of publishes alone"], [row])
 
 
 def headline(results: Results) -> str:
+    batches = median(results.flood(), f"last third, {RATE}")
+    singly = median(results.of("compare", "lasting", SINGLY), RATE)
     delivery, crowd = results.work(DELIVERY), results.of("live", "a3", WEIR)
     without_leader = median(results.of("failover", "failover", programs.KILL), "time without leader, median ms")
-    of_one_kind, of_all_kinds = (results.of("mixed", mixed.THIS_DISK, row) for row in mixed.LOADS)
-
-    def against(name: str, peer: str, figure: str) -> str:
-        return ratio(results.of("compare", name, SINGLY), results.of("compare", name, peer), figure) + " ×"
-
-    ours = [
+    rows = [
+        ["sustained throughput: JSON of 200 bytes, in batches of 100", f"{batches} events/s"],
+        ["the same, sent one by one over a WebSocket", f"{singly} events/s"],
         [
-            "requests that share an fsync when publishes, keyed batches, claims and workers mix",
-            f"{ratio(of_all_kinds, of_one_kind, mixed.SHARED)} × those of publishes alone",
+            "from publishing to a subscriber, at 1,000 events/s",
+            f"median {median(delivery, P50)} ms, 99 % within {median(delivery, P99)} ms",
         ],
         [
-            "from publishing to a WebSocket subscriber, at 1,000 events/s",
-            f"p50 {median(delivery, P50)} ms, p99 {median(delivery, P99)} ms",
+            "from publishing to 10,000 subscribers of a single node, at 4 events/s",
+            f"99 % within {median(crowd, P99)} ms",
         ],
-        ["one broker and 10,000 subscribers of a topic, at 4 events/s", f"p99 {median(crowd, P99)} ms"],
         ["time without a leader after `kill -9`", f"median {without_leader} ms"],
     ]
-    head = ["weir, as a multiple of NATS JetStream {NATS} with 3 replicas".format_map(results.conditions)]
-    theirs = [
-        [what, against(name, NATS_ALWAYS, figure), against(name, NATS, figure)]
-        for what, name, figure in (
-            ("events/s in a burst: single events with ids, 1,000 in flight", "with_ids", RATE),
-            ("median latency: one event at a time; less is better", "one_outstanding", P50),
-        )
-    ]
-    durabilities = ["with fsync (`sync_interval: always`)", "without fsync (its default)"]
-    return "\n\n".join([table(["what", "figure"], ours), table(head + durabilities, theirs)])
+    return table(["what", "figure"], rows)
 
 
-OF_README = (leading, headline)
-OF_BENCH_README = (conditions, lasting, bursts, latency, reading, costs, live, brokers, failover, sizes)
+OF_README = (headline,)
+OF_BENCH_README = (conditions, lasting, bursts, latency, reading, costs, sharing, live, brokers, failover, sizes)
 # What a page gets between `<!-- figures: NAME -->` and `<!-- end -->`.
 BLOCKS: Mapping[str, Callable[[Results], str]] = {block.__name__: block for block in (*OF_README, *OF_BENCH_README)}
