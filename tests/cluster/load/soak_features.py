@@ -249,7 +249,7 @@ class KafkaProducer(Feature):
 
     def act(self):
         """No record waits behind batches in flight. At a change of the leader, librdkafka may let it overtake one that
-        has just failed, and then gives up (docs/guides/kafka.md#librdkafka-in-a-failover)."""
+        has just failed, and then gives up (docs/guides/kafka-compatibility.md#librdkafka-in-a-failover)."""
         self.producer.poll(0)
         for partition, values in self.sent.items():
             if len(self.acknowledged[partition]) < len(values):
