@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 from urllib.parse import unquote
 
@@ -128,8 +129,13 @@ CLASS_FOLDERS = {"broker", "storage"}
 CLASS_FIELDS_MAX = 25
 CLASS_SOURCES_MAX = 3
 FILE_BYTES_MAX = 512 * 1024
-# For all pages under docs/ together, so that the manual can still be read: new text has to replace old.
-MANUAL_WORDS_MAX = 73_000
+# For the pages under docs/, so that the manual can still be read. A user's page is read in ten minutes.
+USER_WORDS_MAX = 44_000
+USER_PAGE_WORDS_MAX = 1_800
+DESIGN_WORDS_MAX = 23_000
+DESIGN_PAGES = ("docs/design.md", "docs/design/")
+# People look things up in these, so they are as long as the interface is and have no budget.
+REFERENCE_PAGES = ("docs/api.md", "docs/api/", "docs/configuration.md", "docs/reference/")
 
 BANNED_NAMES = {"util", "utils", "helper", "helpers", "common", "misc", "manager"}
 FREE_NAMES = {"CMakeLists.txt", "CMakePresets.json", "Dockerfile", "Makefile", "LICENSE"}
@@ -670,14 +676,23 @@ def dead_links(path, text, page_of):
             yield line_of(text, start), f"{target} has no heading for {anchor}"
 
 
-def manual_length(sources_read: list[Source]) -> str | None:
-    """What to say if the manual is too long. As for `wc -w`, a word is whatever stands between white space."""
-    pages = [source for source in sources_read if source.folder == "docs" and source.suffix == ".md"]
-    words = Counter({page.path: len(page.text.split()) for page in pages})
-    if words.total() <= MANUAL_WORDS_MAX:
-        return None
-    largest = ", ".join(f"{path} ({count})" for path, count in words.most_common(3))
-    return f"{words.total()} words under docs/, {MANUAL_WORDS_MAX} at most: cut repetition; the largest are {largest}"
+def manual_length(sources_read: list[Source]) -> Iterator[tuple[str, str]]:
+    """Each page or part of the manual that is too long. As for `wc -w`, a word is what stands between white space."""
+    for_users, on_design = Counter[str](), Counter[str]()
+    for source in sources_read:
+        path = str(source.path)
+        if source.folder == "docs" and source.suffix == ".md" and not path.startswith(REFERENCE_PAGES):
+            (on_design if path.startswith(DESIGN_PAGES) else for_users)[path] = len(source.text.split())
+    for path, count in for_users.items():
+        if count > USER_PAGE_WORDS_MAX:
+            yield path, f"{count} words, {USER_PAGE_WORDS_MAX} at most: give a subject its own page"
+    for index, kind, words, most in (
+        ("docs/README.md", "user", for_users, USER_WORDS_MAX),
+        ("docs/design.md", "design", on_design, DESIGN_WORDS_MAX),
+    ):
+        if words.total() > most:
+            largest = ", ".join(f"{path} ({count})" for path, count in words.most_common(3))
+            yield index, f"{words.total()} words in {kind} pages, {most} at most; the largest are {largest}"
 
 
 def page_text(root, path):
@@ -712,9 +727,9 @@ def check(root):
     for path, text in spread_classes(read):
         count += 1
         print(f"{path}:1: [spread_classes] {text}")
-    if text := manual_length(read):
+    for path, text in manual_length(read):
         count += 1
-        print(f"docs/README.md:1: [manual_length] {text}")
+        print(f"{path}:1: [manual_length] {text}")
     citing = {str(one.path): one.text for one in read if one.suffix != ".md" and str(one.path) not in QUOTES_OFFENCES}
     for path, line, text in fault_catalogue((root / FAULTS).read_text(), citing) if (root / FAULTS).is_file() else ():
         count += 1
@@ -755,7 +770,8 @@ def self_test():
         if (found := len(list(spread_classes(read)))) != wanted:
             failures.append(f"spread_classes found {found} offences, not {wanted}, in {paths}")
     for pages, wanted in MANUALS:
-        if (found := manual_length([Source(path, b"word\n" * words) for path, words in pages.items()])) != wanted:
+        found = list(manual_length([Source(path, b"word\n" * words) for path, words in pages.items()]))
+        if found != wanted:
             failures.append(f"manual_length said {found!r}, not {wanted!r}, of {pages}")
     for rule in RULES:
         if rule.__name__ not in {name for name, _, _ in BAD}:

@@ -177,12 +177,36 @@ SPREAD = [
     (["broker/a.cpp", "broker/b.cpp", "broker/c/d.cpp", "broker/c/e.cpp"], 2),
 ]
 
+FULL_MANUAL = {
+    **{f"docs/use/{number}.md": 1_800 for number in range(24)},
+    "docs/designing.md": 800,
+    "docs/design.md": 3_000,
+    "docs/design/log.md": 20_000,
+}
+UNCOUNTED = """docs/api.md docs/api/a.md docs/configuration.md docs/reference/b.md docs/examples/c.py README.md
+    raft/docs/d.md""".split()
 MANUALS = [
-    ({"docs/a.md": 70_000, "docs/api/b.md": 3_000, "docs/examples/c.py": 1, "README.md": 1, "raft/docs/d.md": 1}, None),
+    ({**FULL_MANUAL, **dict.fromkeys(UNCOUNTED, 2_000)}, []),
+    ({"docs/a.md": 1_801}, [("docs/a.md", "1801 words, 1800 at most: give a subject its own page")]),
     (
-        {"docs/a.md": 1, "docs/api/b.md": 3_000, "docs/c.md": 60_000, "docs/design/d.md": 10_000},
-        "73001 words under docs/, 73000 at most: cut repetition; "
-        "the largest are docs/c.md (60000), docs/design/d.md (10000), docs/api/b.md (3000)",
+        {**FULL_MANUAL, "docs/guides/a.md": 1},
+        [
+            (
+                "docs/README.md",
+                "44001 words in user pages, 44000 at most; "
+                "the largest are docs/use/0.md (1800), docs/use/1.md (1800), docs/use/2.md (1800)",
+            )
+        ],
+    ),
+    (
+        {**FULL_MANUAL, "docs/design/a.md": 1},
+        [
+            (
+                "docs/design.md",
+                "23001 words in design pages, 23000 at most; "
+                "the largest are docs/design/log.md (20000), docs/design.md (3000), docs/design/a.md (1)",
+            )
+        ],
     ),
 ]
 
