@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-.PHONY: help toolchain run test quick build install package machines check fmt version bench micro sim turns mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
+.PHONY: help toolchain run test quick build install package machines docs docs-check check fmt version bench micro sim turns mutants san asan tsan soak disks sweep upgrade s3 kafka sql newest runtimes fuzz release-check figures tools tools-test tools-check
 
 # Processors for tests. `make test` runs three times as many tests at a time, because those that start brokers mostly wait.
 TEST_JOBS ?= $(shell nproc)
@@ -84,6 +84,17 @@ machines: package ## the packages and the tarball on bare machines, as root: mak
 	@.ci/install machines
 	WEIR_DEBIAN_VERSION=$(DEBIAN) WEIR_DEBIAN=$${WEIR_DEBIAN:-build/debian-$(DEBIAN)} WEIR_PACKAGES=$(release)/packages \
 	  PYTHONDONTWRITEBYTECODE=1 python3 tests/packaging/machines_test.py
+
+# Only the first run needs a network, for the generator.
+docs: site/node_modules/.package-lock.json ## the manual as a site with search: build/site/html; needs npm
+	npm --prefix site run build
+	@echo "To read it: python3 -m http.server --bind 127.0.0.1 --directory build/site/html"
+
+docs-check: tools-test docs ## that site in Chromium: links, search, and two sizes of screen
+	PYTHONDONTWRITEBYTECODE=1 python3 tests/e2e/built_site.py
+
+site/node_modules/.package-lock.json: site/package-lock.json
+	npm --prefix site ci
 
 check: tools-check ## format, lint, types, tidy, a second compiler, benchmarks and a few mutants; changes no source
 	python3 tests/tidy.py --self-test

@@ -37,6 +37,11 @@ class Manual(unittest.TestCase):
         advice = "run: packaging/command_table.py build/release/weir > docs/reference/commands.md"
         self.assertEqual((DOCS / "reference/commands.md").read_text(), made, advice)
 
+    def test_the_table_of_contents_lists_each_page_once(self):
+        listed = re.findall(r"^ *- \[.+?\]\((\w[^)]*)\)", (DOCS / "README.md").read_text(), re.M)
+        pages = [str(page.relative_to(DOCS)) for page in DOCS.rglob("*.md") if "examples" not in page.parts]
+        self.assertCountEqual(["README.md", *listed], pages)
+
     def test_a_setting_is_a_main_one_or_marked_as_tuning(self):
         page = (DOCS / "configuration.md").read_text()
         table = page.split("\n## ")[1]
