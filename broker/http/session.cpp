@@ -238,6 +238,25 @@ bool is_excess(Connection& connection, const Request& request, const std::expect
   return !match || !has_capacity_for(connection, request, *match->route, transport_of(request, match));
 }
 
+/// A node that lags learns of the cluster's first token at a read's barrier. Only then can it check the read's token.
+Answer read_with_unchecked_token(SharedConnection connection, std::shared_ptr<Request> request, Match match) {
+  Response response = co_await call_once(*match.route, connection, request, match.name);
+  if (response.after == After::already_sent || connection->visitor().is_admitted()) { co_return response; }
+  const auto decision = authorize_request(*connection, *request, match, Transport::http);
+  if (!decision) { co_return response; }
+  if (!*decision) { co_return to_response(decision->error()); }
+  connection->begin_request(request->caller);
+  co_return co_await call_once(*match.route, connection, request, std::move(match.name));
+}
+
+Answer call_route(SharedConnection connection, std::shared_ptr<Request> request, Match& match) {
+  if (!match.route->is(kReadsBody)) { request->body.clear(); }
+  if (match.route->is(kReadsEvents | kReadsState) && !request->caller && !token_in(*request).empty()) {
+    return read_with_unchecked_token(std::move(connection), std::move(request), match);
+  }
+  return call_once(*match.route, std::move(connection), std::move(request), std::move(match.name));
+}
+
 asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders encoders,
                                     std::shared_ptr<RequestParser> parser) {
   const std::shared_ptr<Request> request(parser, &parser->request());
@@ -293,8 +312,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   } else if (match->route->is(kReadsEvents | kReadsState)) {
     response = co_await admit_read(connection, request, match->route);
   }
-  if (!response && !match->route->is(kReadsBody)) { request->body.clear(); }
-  if (!response) { response = co_await call_once(*match->route, connection, request, std::move(match->name)); }
+  if (!response) { response = co_await call_route(connection, request, *match); }
   if (match) { check_answer(*connection, *request, *match->route, *response); }
   forget_body(*connection, *request);
   if (const auto ms = connection->session()->take_rate_refusal_ms()) { co_await connection->fair().hold_back(ms); }

@@ -15,7 +15,7 @@ from manual import blocks
 
 TOPIC = "orders/new"
 READS = [f"events/{TOPIC}?", f"events/{TOPIC}?order=desc&", f"events/{TOPIC}?from=group:g&", f"keys/{TOPIC}?"]
-READS += ["topics?", f"topics/{TOPIC}?", "topics?prefix=none&", "defaults?", f"usage/{TOPIC}?", f"delayed/{TOPIC}?"]
+READS += ["topics?", f"topics/{TOPIC}?", "topics?prefix=none&", "defaults?", f"delayed/{TOPIC}?"]
 READS += [f"ids/{TOPIC}?id=a&", "groups?", "groups/g?", "tokens?", "revocations?", "transactions?", "backup?"]
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A default read on any node includes every write that was acknowledged before it began, or it fails."""
 
+import hashlib
 import json
 import socket
 import sys
@@ -14,9 +15,11 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from broker_client import BrokerClient, Stream, Unreachable, status_of
 from cluster import LOOPBACK, TIME_FACTOR, Cluster, wait_until
 from limping import WiredCluster, is_ready, store
+from secrets_in_output import new_token
 from websocket_client import TEXT, WebSocket, frame
 
 BOUND_S = 30 * TIME_FACTOR
+PATIENT = ("--election-timeout-min-ms", "2000", "--election-timeout-max-ms", "4000")
 BINARY_PROTOCOL = {"Sec-WebSocket-Protocol": "weir.bin.v1"}
 
 
@@ -31,8 +34,7 @@ class BehindTheLeader(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        timeouts = ("--election-timeout-min-ms", "2000", "--election-timeout-max-ms", "4000")
-        cls.cluster = cls.enterClassContext(WiredCluster(*timeouts))
+        cls.cluster = cls.enterClassContext(WiredCluster(*PATIENT))
         cls.leader, cls.follower = cls.cluster.wait_for_leader(), cls.cluster.follower()
         wait_until(lambda: is_ready(cls.follower), 30, "the follower is ready", 0.05)
         cls.cluster.wires[cls.leader, cls.follower].delay_s = 0.2
@@ -81,15 +83,14 @@ class BehindTheLeader(unittest.TestCase):
         name = self.topic
         changes = [
             ("PUT", f"groups/{name}", json.dumps({"pattern": name}), "groups"),
-            ("PUT", f"topics/{name}/*", '{"compact":true}', "defaults"),
+            ("PUT", f"topics/{name}/*", '{"quota":{"bytes":"1MiB"}}', "defaults"),
             ("POST", f"events/{name}?delay=1h&id={name}", "1", f"delayed/{name}"),
         ]
         for method, path, body, listing in changes:
             self.write(method, path, body)
             self.assertIn(name, self.read(listing).body.decode(), listing)
-        before = self.read(f"usage/{name}").json()
-        self.publish()
-        self.assertNotEqual(self.read(f"usage/{name}").json(), before)
+        self.write("POST", f"events/{name}/counted", "1")
+        self.assertEqual(self.read(f"usage/{name}/*").json()["usage"][0]["topics"], 1)
         self.write("DELETE", f"groups/{name}")
         self.assertEqual(self.follower.client.get(f"/v1/groups/{name}").status, 404)
 
@@ -119,6 +120,21 @@ class BehindTheLeader(unittest.TestCase):
 
 
 class Faults(unittest.TestCase):
+    def test_a_follower_that_lags_lists_new_tokens_and_accepts_the_first(self):
+        with WiredCluster(*PATIENT) as cluster:
+            leader, follower = cluster.wait_for_leader(), cluster.follower()
+            wait_until(lambda: is_ready(follower), 30, "the follower is ready", 0.05)
+            self.assertEqual(follower.client.get("/v1/tokens").json()["tokens"], [])
+            cluster.wires[leader, follower].delay_s = 0.2
+            for name in ("first", "second"):
+                token = new_token(name)
+                body = json.dumps({"allow": ["admin"], "digest": hashlib.sha256(token.encode()).hexdigest()})
+                self.assertEqual(leader.client.request("PUT", f"/v1/tokens/{name}", body).status, 201)
+                cluster.show_token(leader.client.token or token)
+                response = follower.client.get("/v1/tokens")
+                self.assertEqual(response.status, 200, repr(response))
+                self.assertIn(name, [each["name"] for each in response.json()["tokens"]])
+
     def test_a_subscription_from_latest_gets_the_publish_that_follows_it_on_its_socket(self):
         with Cluster(3) as cluster:
             for broker in cluster:
@@ -214,7 +230,7 @@ class WithoutAMajority(unittest.TestCase):
         wait_until(lambda: cls.last.status()["leader"] is None, 30, "it knows no leader", 0.05)
 
     def test_a_read_fails_after_its_timeout_and_names_the_way_out(self):
-        paths = ["events/t?", "keys/t?", "ids/t?id=a&", "topics?", "topics/t?", "usage/t?", "groups?", "tokens?"]
+        paths = ["events/t?", "keys/t?", "ids/t?id=a&", "topics?", "topics/t?", "defaults?", "groups?", "tokens?"]
         for path in paths:
             response = self.last.client.get(f"/v1/{path}timeout=50ms")
             self.assertEqual((response.status, response.json()["safe_to_retry"]), (503, True), path)
