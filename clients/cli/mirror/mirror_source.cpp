@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t kMirrorStepsMax = 10'000;
 constexpr std::size_t kMirrorBytesMax = std::size_t{4} << 20U;
 constexpr std::chrono::milliseconds kMirrorWait{1'000};
+/// A backlog arrives in bursts of the stream's credit. A batch gathers them this long, as each batch costs an fsync.
+constexpr std::chrono::milliseconds kMirrorGathering{50};
 /// A mirror that follows its source outlasts any outage.
 constexpr std::chrono::years kMirrorPatience{100};
 /// Enough to fill several requests; more would only delay the checkpoint.
@@ -75,8 +77,14 @@ void MirrorSource::seek(std::string from) {
 
 MirrorBatch MirrorSource::next(std::string_view target_epoch) {
   MirrorBatch batch;
+  const client::Deadline gathered_at = client::Clock::now() + kMirrorGathering;
+  const auto patience = [&] {
+    if (batch.steps.empty()) { return kMirrorWait; }
+    const auto left = std::chrono::floor<std::chrono::milliseconds>(gathered_at - client::Clock::now());
+    return is_caught_up_ ? std::chrono::milliseconds(0) : std::max(left, std::chrono::milliseconds(0));
+  };
   while (!batch.stop && !batch.is_last && batch.steps.size() < kMirrorStepsMax && batch.bytes < kMirrorBytesMax) {
-    auto notice = subscription_->next(batch.steps.empty() ? kMirrorWait : std::chrono::milliseconds(0));
+    auto notice = subscription_->next(patience());
     add_retractions(batch);
     if (!notice) {
       batch.stop = std::move(notice.error());
