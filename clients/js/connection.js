@@ -8,12 +8,14 @@ import {Backoff} from "./backoff.js";
 import {Countdown} from "./countdown.js";
 import {WeirError, closedError} from "./error.js";
 import {Feed} from "./feed.js";
+import {sharersOf} from "./identity.js";
 import {Lines} from "./lines.js";
 import {pauseAfter} from "./members.js";
 import {requestOf} from "./request.js";
 import {isOffline, onNetworkChange} from "./runtime.js";
 import {SharedSocket} from "./sockets.js";
-import {kTimerMax, onAbort} from "./span.js";
+import {onAbort} from "./span.js";
+import {StreamTokens} from "./stream_tokens.js";
 import {chooseStreams} from "./transports.js";
 import {Tries} from "./tries.js";
 import {Turns} from "./turns.js";
@@ -40,10 +42,10 @@ const kNoSocket = {status: 426, ok: false, headers: {get: () => null}, text: asy
  * @typedef {import("./requests.js").Request} Request
  * @typedef {import("./weir.js").State} State
  * @typedef {"connecting" | "live" | "stale"} Health
- * @typedef {{stop: (reason: unknown) => void}} Subscriber
+ * @typedef {{identity: Identity, stop: (reason: unknown) => void}} Subscriber
  * @typedef {import("./requests.js").Wishes & {identity: Identity, isFirm?: boolean}} Wishes `isFirm`: the caller has
  *     set this deadline, so it includes the wait behind other subscriptions
- * @typedef {{request: Request, tries: Tries, onProgress: () => void, isQueued: boolean}} Attempt
+ * @typedef {{request: Request, identity: Identity, tries: Tries, onProgress: () => void, isQueued: boolean}} Attempt
  *
  * @typedef {object} Stream The messages of one subscription on one connection.
  * @property {() => Promise<Record<string, any>[] | null>} next null at the end
@@ -57,7 +59,6 @@ const kNoSocket = {status: 426, ok: false, headers: {get: () => null}, text: asy
 export class Connection {
   #requests;
   #openSocket;
-  #socketIdentity;
   #mayUseHttp;
   /** @type {"websocket" | "http"} */
   #transport;
@@ -71,10 +72,7 @@ export class Connection {
   #backoff = new Backoff(() => this.#onFailedTry());
   /** How many streams or pages are being asked for. */
   #attempts = 0;
-  /** The token that the sockets have, and whose renewal is planned. */
-  #token = "";
-  /** @type {any} */
-  #renewalTimer;
+  #tokens = new StreamTokens(() => this.#sockets.forEach((socket) => socket.followTokens()));
   /** @type {Map<Subscriber, Health>} */
   #subscribers = new Map();
   #counts = {connecting: 0, live: 0, stale: 0};
@@ -92,7 +90,8 @@ export class Connection {
   constructor(requests, options, {openSocket, mayUseHttp} = chooseStreams(options)) {
     this.#requests = requests;
     this.#openSocket = openSocket;
-    this.#socketIdentity = requests.newIdentity();
+    /** For a new subscription or hold. */
+    this.identity = sharersOf(requests.newIdentity);
     this.#mayUseHttp = mayUseHttp;
     this.#transport = openSocket ? "websocket" : "http";
     this.#turns = new Turns(options, requests.members);
@@ -117,11 +116,6 @@ export class Connection {
     const own = (/** @type {State} */ state) => listener(state);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
-  }
-
-  /** For a new subscription. A WebSocket has one token, so those that may come to share one have one identity. */
-  identity() {
-    return this.#openSocket ? this.#socketIdentity : this.#requests.newIdentity();
   }
 
   /** @param {Subscriber} subscriber */
@@ -153,6 +147,7 @@ export class Connection {
     if (health === undefined) return;
     this.#counts[health]--;
     this.#subscribers.delete(subscriber);
+    if (subscriber.identity.isPersonal) this.#tokens.forget(subscriber.identity);
     this.#isSignedOut ||= error instanceof WeirError && error.code === "unauthenticated";
     if (this.#subscribers.size === 0) this.#rest();
     this.#announce();
@@ -210,7 +205,7 @@ export class Connection {
     const request = requestOf(method, path, {...wishes, signal: stop.signal});
     const tries = new Tries(request, {shared: this.#backoff});
     /** @type {Attempt} */
-    const attempt = {request, tries, isQueued: false, onProgress() {
+    const attempt = {request, identity: wishes.identity, tries, isQueued: false, onProgress() {
       if (!isFirm && !tries.isRefused) countdown.restart();
     }};
     const isPaused = () =>
@@ -222,7 +217,7 @@ export class Connection {
     this.#attempts++;
     try {
       const result = await work(attempt);
-      this.#onReached(wishes.identity);
+      if (!signal?.aborted) this.#onReached(wishes.identity);
       return result;
     } finally {
       countdown.stop();
@@ -251,15 +246,15 @@ export class Connection {
    * @param {Attempt} attempt
    * @param {(channel: import("./sockets.js").Channel) => import("./sockets.js").Tenant} make
    */
-  async #onSocket({request, tries, onProgress}, make) {
+  async #onSocket({request, identity, tries, onProgress}, make) {
     /** @type {import("./transports.js").Transport} */
     const transport = async (member, _, span) => {
       while (this.#transport === "websocket") {
         if (span.isOver) throw span.reason;
-        const shared = [...this.#sockets].find((one) => one.member === member && !one.isFull);
-        this.#useToken(this.#socketIdentity);
-        const socket = shared ?? this.#newSocket(member);
-        const replied = socket.admit(make, span, () => (span.touch(), onProgress()));
+        this.#tokens.use(identity);
+        const shared = this.#socketFor(member, identity.last);
+        const socket = shared ?? this.#newSocket(member, identity.last);
+        const replied = socket.admit(make, identity, span, () => (span.touch(), onProgress()));
         if (!shared) socket.connect(/** @type {import("./socket_calls.js").Open} */ (this.#openSocket));
         const reply = await replied;
         if (reply.status !== 429 || !socket.isFull) return reply;
@@ -302,14 +297,20 @@ export class Connection {
     }
   }
 
-  /** @param {Member} member */
-  #newSocket(member) {
+  /** @param {Member} member @param {string} token */
+  #socketFor(member, token) {
+    for (const socket of this.#sockets) if (socket.fits(member, token)) return socket;
+    return undefined;
+  }
+
+  /** @param {Member} member @param {string} token */
+  #newSocket(member, token) {
     const {silenceTimeout, answerTimeout} = this.#requests;
     const probeEvery = Math.min(silenceTimeout / 3, kProbeEveryMaxMs);
     const late = Math.min(kHandshakeLateMs, answerTimeout / 2);
     const silence = () => probeEvery * 2 ** Math.min(this.#silences, kDoublingsMax);
     /** @type {SharedSocket} */
-    const socket = new SharedSocket(member, this.#token, {probeEvery, late, silence}, {
+    const socket = new SharedSocket(member, token, {probeEvery, late, silence}, {
       onWorks: () => this.#returnToSockets(),
       onUnavailable: () => this.#fallBack(socket),
       onAlive: () => {
@@ -342,9 +343,10 @@ export class Connection {
       this.#socketTimer = undefined;
       if (this.#backoff.failures > 0) return this.#retrySocketLater();
       const member = this.#requests.members.current;
-      const other = [...this.#sockets].find((one) => one.member === member && !one.isFull);
+      const [{identity}] = this.#subscribers.keys();
+      const other = this.#socketFor(member, identity.last);
       if (other?.isWorking) this.#returnToSockets();
-      else if (!other) this.#newSocket(member).connect(open);
+      else if (!other) this.#newSocket(member, identity.last).connect(open);
     }, pauseAfter(kSocketRetryFirst + this.#socketFailures++, kSocketRetryMaxMs));
   }
 
@@ -360,37 +362,11 @@ export class Connection {
     this.#turns.endAll();
   }
 
-  /**
-   * Gives the sockets the latest token, and plans its renewal.
-   * @param {Identity} identity
-   */
-  #useToken(identity) {
-    const token = identity.last;
-    if (token === this.#token) return;
-    this.#token = token;
-    for (const socket of this.#sockets) socket.authenticate(token);
-    this.#renewLater(identity, token);
-  }
-
-  /** @param {Identity} identity @param {string} token */
-  #renewLater(identity, token) {
-    const ms = identity.renewalIn(token);
-    clearTimeout(this.#renewalTimer);
-    if (ms > kTimerMax) return;
-    this.#renewalTimer = setTimeout(async () => {
-      await identity.renew(token);
-      if (this.#token !== token) return;
-      if (identity.last === token) this.#renewLater(identity, token);
-      else this.#useToken(identity);
-    }, ms);
-    this.#renewalTimer.unref?.();
-  }
-
   /** @param {Identity} identity */
   #onReached(identity) {
     if (this.#subscribers.size === 0) return;
     this.#backoff.reset();
-    this.#useToken(identity);
+    this.#tokens.use(identity);
     this.#onHeard();
   }
 
@@ -423,9 +399,8 @@ export class Connection {
   #rest() {
     for (const socket of this.#sockets) socket.close();
     this.#cancelSocketRetry();
-    clearTimeout(this.#renewalTimer);
+    this.#tokens.clear();
     this.#unwatchNetwork();
-    this.#token = "";
     if (this.#openSocket) this.#transport = "websocket";
   }
 

@@ -44,7 +44,6 @@ function lineOf(event) {
 /** @implements {Promised} */
 class Hold {
   #owner;
-  #identity;
   #options;
   #order = new KeyOrder();
   /** The event that was last stored; empty while the client does not hold the key. */
@@ -69,7 +68,7 @@ class Hold {
   /** @param {Owner} owner @param {string} topic @param {HoldOptions & {key: string}} options */
   constructor(owner, topic, options) {
     this.#owner = owner;
-    this.#identity = owner.connection.identity();
+    this.identity = owner.connection.identity();
     this.#options = options;
     this.topic = topic;
     this.key = options.key;
@@ -209,7 +208,7 @@ class Hold {
    */
   async #publish(line, limits, head = '{"hold":true,') {
     const {requests, connection} = this.#owner;
-    const [path, wishes] = [pathOf(this.topic), {...limits, identity: this.#identity, repeat: true}];
+    const [path, wishes] = [pathOf(this.topic), {...limits, identity: this.identity, repeat: true}];
     /** @type {HeldKey | undefined} */
     let tried;
     const noteDoubt = () => void (tried?.isInDoubt && (this.#doubtUntil = performance.now() + kLateMs));

@@ -1,11 +1,11 @@
 // In whose name requests are sent. A token callback may return the token of whichever user a server is serving, so each
-// call has an Identity of its own, and never sees the token of another. A worker, a subscription, the publish queue and
-// the shared WebSockets each keep one.
+// call, subscription, hold and worker has an Identity of its own. It asks in the asynchronous context in which it was
+// made, and never sees the token of another.
 
 import {Countdown} from "./countdown.js";
 import {WeirError, badArgument} from "./error.js";
 import {pauseAfter} from "./members.js";
-import {isOffline} from "./runtime.js";
+import {captureContext, isOffline, kServesOneUser} from "./runtime.js";
 import {Span} from "./span.js";
 import {TokenSource, checkedToken, readToken} from "./token.js";
 
@@ -34,9 +34,12 @@ function notLoaded(cause) {
   return new WeirError("unauthenticated", `no token could be loaded: ${reason}`, {cause});
 }
 
-const tooLate = () => new WeirError("unauthenticated", "no token was loaded in time");
+export const tooLate = () => new WeirError("unauthenticated", "no token was loaded in time");
 
-/** @typedef {{error: WeirError, isFinal: boolean}} Failure */
+/**
+ * @typedef {{error: WeirError, isFinal: boolean}} Failure
+ * @typedef {Pick<Identity, "last" | "update" | "replace">} Signer What a request needs of an identity.
+ */
 
 /**
  * Returns what makes the identities of a client. A string or a file has only one.
@@ -55,8 +58,18 @@ export function identitiesOf({token, tokenFile, tokenRetry: retryFor = kRetryMs}
   return () => only;
 }
 
+/**
+ * Returns what makes the identities of calls that may share a request or a socket. In a page, they all have one.
+ * @param {() => Identity} newIdentity
+ */
+export function sharersOf(newIdentity) {
+  const only = kServesOneUser && newIdentity();
+  return only ? () => only : newIdentity;
+}
+
 export class Identity {
   #source;
+  #inContext;
   #isFile;
   #retryFor;
   /**
@@ -86,6 +99,9 @@ export class Identity {
     this.#knownRenewal = source?.renewal;
     this.#retryFor = retryFor;
     this.#isFile = isFile;
+    /** Whether it serves one caller, whose token may differ from that of others. */
+    this.isPersonal = source !== undefined && !isFile && !kServesOneUser;
+    this.#inContext = this.isPersonal ? captureContext() : (/** @type {() => unknown} */ job) => job();
   }
 
   /** The error of whoever gives up now while waiting for a token. */
@@ -98,12 +114,13 @@ export class Identity {
    * the last token of this identity stays in use.
    * @param {number} ms how long the request may take
    * @param {AbortSignal | undefined} signal
+   * @param {() => Promise<boolean>} [mayRetry] is awaited after each failure of the source
    */
-  async update(ms, signal) {
+  async update(ms, signal, mayRetry) {
     if (!this.#source) return;
     const end = performance.now() + ms;
     if (!this.#isNeeded) await this.#join({expiring: false}, ms / 2, signal);
-    if (this.#isNeeded) await this.#insist(end, signal);
+    if (this.#isNeeded) await this.#insist(end, signal, mayRetry);
   }
 
   /**
@@ -132,9 +149,10 @@ export class Identity {
   /**
    * Asks once for a successor of a token that is still valid.
    * @param {string} token
+   * @param {{expiring: boolean}} why
    */
-  async renew(token) {
-    if (this.last === token && !this.#isNeeded) await this.#join({expiring: true}, Infinity, undefined);
+  async renew(token, why) {
+    if (this.last === token && !this.#isNeeded) await this.#join(why, Infinity, undefined);
   }
 
   get #isNeeded() {
@@ -145,8 +163,9 @@ export class Identity {
    * Loads until the source has responded to what is known. All who wait share the loads and the pauses between them.
    * @param {number} end by performance.now()
    * @param {AbortSignal | undefined} signal
+   * @param {() => Promise<boolean>} [mayRetry]
    */
-  async #insist(end, signal) {
+  async #insist(end, signal, mayRetry) {
     let isOver = this.#retryFor === 0;
     const countdown = new Countdown(this.#retryFor, isOffline, () => isOver = true);
     const span = new Span(end - performance.now(), signal);
@@ -161,7 +180,7 @@ export class Identity {
         }
         const failure = await this.#join({expiring: false}, span.left, signal);
         if (!failure && this.last !== this.#rejected) return;
-        if (failure && (failure.isFinal || isOver)) throw failure.error;
+        if (failure && (failure.isFinal || isOver || (await mayRetry?.()) === false)) throw failure.error;
       }
     } finally {
       countdown.stop();
@@ -203,7 +222,8 @@ export class Identity {
     const load = ++this.#loads;
     const isRejected = this.last === this.#rejected;
     try {
-      const token = await (isRejected ? source.replace(this.last, this.#knownRenewal) : source.load(why));
+      const ask = () => (isRejected ? source.replace(this.last, this.#knownRenewal) : source.load(why));
+      const token = await this.#inContext(ask);
       if (load === this.#loads) this.#accept(token, isRejected);
     } catch (cause) {
       // A file that is missing at the start is a mistake, and no outage.

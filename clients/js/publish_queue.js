@@ -1,7 +1,10 @@
 // A client's publishes, in the order of the calls. One request is in flight, because a second could overtake a first
-// that is retried. It carries as many of the oldest calls as can share it.
+// that is retried. It carries as many of the oldest calls as can share it, which
+// takes equal tokens.
 
+import {CallTokens} from "./call_tokens.js";
 import {WeirError, closedError, copyOf, fromProblem, unknownAnswer} from "./error.js";
+import {sharersOf, tooLate} from "./identity.js";
 import {KeyOrder} from "./key_order.js";
 import {nameOfKey} from "./keys.js";
 import {pauseAfter} from "./members.js";
@@ -9,6 +12,7 @@ import {Pace} from "./pace.js";
 import {explain, pathOf, renameDueTime, resultOf, shareOf, topicWrite} from "./publishing.js";
 import {requestOf} from "./request.js";
 import {kEndsWithRequest} from "./runtime.js";
+import {areResultsOf, bodyOf, canShare, isAtomic, isRefusal} from "./shared_request.js";
 import {Span, kTimerMax, onAbort} from "./span.js";
 import {Stalls} from "./stalls.js";
 import {Tries} from "./tries.js";
@@ -31,8 +35,10 @@ const kStallsMax = 3;
  * @property {import("./weir.js").Expectation} [expect] the next offset of its topic
  *
  * @typedef {object} State
+ * @property {import("./identity.js").Identity} identity
  * @property {number} size in characters
  * @property {number} began by performance.now()
+ * @property {number} seenAt when it last ran attend(), by performance.now()
  * @property {number | undefined} deadline its own
  * @property {AbortSignal | undefined} signal
  * @property {number} callsMax how many calls a request may carry that begins with this one
@@ -41,7 +47,8 @@ const kStallsMax = 3;
  * @property {ReturnType<typeof setTimeout> | undefined} timer
  * @property {(() => void) | undefined} unwatch
  * @property {(() => void) | undefined} wake ends its pause in attend()
- * @property {Promise<unknown> | undefined} after the earlier holds and removals of its keys, until they are over
+ * @property {Promise<unknown> | undefined} after its token's load and the earlier holds and removals of its keys,
+ *     until they are over
  * @property {Promise<void> | undefined} left settles when it leaves the queue; made for whoever waits for that
  * @property {(() => void) | undefined} onLeave
  * @property {(result: any) => void} resolve
@@ -60,52 +67,14 @@ const keysOf = ({topic, events}) => events.names.map((name) => nameOfKey(name.to
 /** @param {Call} call */
 const leaving = (call) => call.left ??= new Promise((resolve) => call.onLeave = resolve);
 
-/** @param {Call} call */
-function membersOf({topic, events: {lines}}) {
-  const head = `{"topic":${JSON.stringify(topic)},`;
-  return lines.length === 1 ? head + lines[0].slice(1) : lines.map((line) => head + line.slice(1)).join();
-}
-
-/**
- * Calls with `expect` share atomic requests. The broker says what is wrong with one that is no offset.
- * @param {Call} call
- */
-const canShare = ({write, expect = NaN}) => !write || (Number.isSafeInteger(expect) && Number(expect) >= 0);
-
-/** @param {Call[]} calls */
-function bodyOf(calls) {
-  const expected = calls.filter(({write}) => write).map(({topic, expect}) => [topic, {next: expect}]);
-  const expect = expected.length > 0 ? `,"expect":${JSON.stringify(Object.fromEntries(expected))}` : "";
-  return `{"publish":[${calls.map(membersOf).join()}]${expect}}`;
-}
-
-/**
- * Whether the results are about the events of these calls. A topic that ignores ids may return none.
- * @param {any} results
- * @param {Call[]} calls
- */
-function areResultsOf(results, calls) {
-  let at = 0;
-  return Array.isArray(results) && calls.every(({topic, events}) => events.names.every(({id}) => {
-    const result = results[at++];
-    return typeof result?.problem?.type === "string" || (result?.topic === topic && (result.id ?? id) === id);
-  })) && at === results.length;
-}
-
-/**
- * Whether a request was refused for what it holds, so that a part of it may be accepted.
- * @param {unknown} error
- * @returns {error is WeirError}
- */
-function isRefusal(error) {
-  if (!(error instanceof WeirError) || error.safeToRetry || error.code === "outcome-unknown") return false;
-  return error.status !== null && error.status >= 400 && error.status < 500 && error.status !== 401;
-}
-
 export class PublishQueue {
   #requests;
-  /** Calls share requests, and so a token. */
-  #identity;
+  #newIdentity;
+  #tokens = new CallTokens({
+    has: (call) => this.#calls.has(call),
+    timeLeft: (call) => this.#timeLeft(call),
+    fail: (call, error) => this.#fail(call, error),
+  });
   #bytesMax;
   /**
    * The calls that are not settled, the oldest first.
@@ -146,7 +115,7 @@ export class PublishQueue {
   /** @param {import("./requests.js").Requests} requests @param {{queueBytes?: number}} options */
   constructor(requests, {queueBytes = 64 * 2 ** 20}) {
     this.#requests = requests;
-    this.#identity = requests.newIdentity();
+    this.#newIdentity = sharersOf(requests.newIdentity);
     this.#bytesMax = queueBytes;
     this.#pace = new Pace(requests.answerTimeout);
     this.#stalls = new Stalls(requests.deadline, () => this.#calls.size > 0, (ms) => this.#postpone(ms));
@@ -170,16 +139,18 @@ export class PublishQueue {
       }
       // A call with its own request holds its events twice.
       const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
+      const [identity, began] = [this.#newIdentity(), performance.now()];
       /** @type {Call} */
-      const call = {topic, events, write, expect, size, began: performance.now(), deadline, signal,
+      const call = {topic, events, write, expect, identity, size, began, seenAt: began, deadline, signal,
         callsMax: Infinity, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, wake: undefined,
         after: undefined, left: undefined, onLeave: undefined, resolve, reject};
       const earlier = this.#order.isEmpty ? [] : this.#order.earlier(keysOf(call));
-      if (earlier.length > 0) call.after = Promise.all(earlier).then(() => call.after = undefined);
       call.unwatch = signal && onAbort(signal, () => this.#leave(call) && reject(signal.reason));
       this.#calls.add(call);
       this.#bytes += size + kCallBytes;
       this.#expireIn(deadline ?? this.#requests.deadline, call);
+      if (identity.isPersonal) earlier.push(this.#tokens.load(call));
+      if (earlier.length > 0) call.after = Promise.all(earlier).then(() => call.after = undefined);
       if (this.#calls.size === 1) this.#pace.resume();
       if (kEndsWithRequest) this.#attend(call);
       else if (!this.#opener) this.#sendAll(call);
@@ -224,6 +195,12 @@ export class PublishQueue {
     return deadline === undefined ? Math.max(began, this.#progressAt) + this.#requests.deadline : began + deadline;
   }
 
+  /** @param {Call} call */
+  #timeLeft(call) {
+    this.#stalls.check();
+    return this.#endOf(call) - performance.now();
+  }
+
   /**
    * The same holds for the time in which the program let nothing be sent.
    * @param {number} ms
@@ -241,14 +218,14 @@ export class PublishQueue {
 
   /** @param {Call} call */
   #expire(call) {
-    this.#stalls.check();
-    const [end, now, flight] = [this.#endOf(call), performance.now(), this.#flight];
-    if (end > now) return this.#expireIn(end - now, call);
-    if (flight && call.tries === flight.tries && flight.end - end < kSlackMs && !kEndsWithRequest) {
+    const [left, flight] = [this.#timeLeft(call), this.#flight];
+    if (left > 0) return this.#expireIn(left, call);
+    if (flight && call.tries === flight.tries && flight.end - this.#endOf(call) < kSlackMs && !kEndsWithRequest) {
       return this.#expireIn(kSlackMs, call);
     }
     const detail = "not sent, because earlier publishes of this client were in flight all the time";
-    this.#fail(call, call.tries?.summary() ?? new WeirError("unreachable", detail, {safeToRetry: true}));
+    const trouble = call.after && call.identity.trouble;
+    this.#fail(call, trouble ?? call.tries?.summary() ?? new WeirError("unreachable", detail, {safeToRetry: true}));
   }
 
   /**
@@ -294,6 +271,10 @@ export class PublishQueue {
       const now = performance.now();
       if (this.#opener !== call && (!this.#opener || now - this.#openerSeenAt > kVanishedMs)) this.#sendAll(call);
       if (this.#opener === call) this.#openerSeenAt = now;
+      call.seenAt = now;
+      // The load of a token vanishes with its request, too.
+      const [first] = this.#calls;
+      if (first.after && now - first.seenAt > kVanishedMs) this.#fail(first, tooLate());
       await span.pause(kAttendMs, new Promise((resolve) => call.wake = () => resolve(undefined)));
     }
   }
@@ -326,7 +307,8 @@ export class PublishQueue {
     for (const call of this.#calls) {
       size += call.size;
       // The broker checks all expectations before it stores an event.
-      const mustWait = call.after || (call.write && (!canShare(call) || topics.has(call.topic)));
+      const mustWait = call.after || call.identity.last !== first.identity.last ||
+          (call.write && (!canShare(call) || topics.has(call.topic)));
       if (call !== first && (mustWait || size > this.#pace.size || calls.length >= callsMax)) break;
       calls.push(call);
       topics.add(call.topic);
@@ -407,8 +389,7 @@ export class PublishQueue {
       sent = calls.filter((call) => this.#calls.has(call));
       return bodyOf(sent);
     };
-    const isAtomic = calls.some(({write}) => write);
-    const path = isAtomic ? "/v1/batch" : "/v1/batch?atomic=false";
+    const path = isAtomic(calls) ? "/v1/batch" : "/v1/batch?atomic=false";
     const headers = {"Content-Type": "application/json"};
     const request = requestOf("POST", path, {headers, compose, repeat: true});
     const {text, body} = await this.#fly(request, calls);
@@ -425,7 +406,8 @@ export class PublishQueue {
   }
 
   /**
-   * Tries the request for as long as one of its calls waits.
+   * Tries the request for as long as one of its calls waits. Those whose token comes to differ are taken out of `calls`,
+   * and stay queued.
    * @param {import("./requests.js").Request} request
    * @param {Call[]} calls
    */
@@ -441,7 +423,11 @@ export class PublishQueue {
     try {
       const hasOwnTraces = calls.length > 1 || calls[0] !== this.#opener;
       const signal = stop?.signal ?? (kEndsWithRequest && hasOwnTraces ? undefined : calls[0].signal);
-      const wishes = {...request.wishes, identity: this.#identity, hasOwnTraces, signal, isPaced: true};
+      const identity = this.#tokens.signerOf(calls, (end) => {
+        for (const call of calls.splice(end)) call.tries = new Tries(request, {isMaybeDone: tries.isMaybeDone});
+        flight.waiting = calls.filter((call) => this.#calls.has(call)).length;
+      });
+      const wishes = {...request.wishes, identity, hasOwnTraces, signal, isPaced: true};
       const response = await this.#requests.sendNow({...request, wishes}, tries, end - began);
       const size = calls.reduce((sum, call) => sum + call.size, 0);
       this.#pace.succeeded({calls: calls.length, size}, performance.now() - began);

@@ -30,7 +30,7 @@ const kJson = /[/+]json\b/i;
 const kSendsRequestId = "process" in globalThis && !kIsBrowser;
 
 /**
- * @typedef {import("./identity.js").Identity} Identity
+ * @typedef {import("./identity.js").Signer} Identity
  * @typedef {import("./members.js").Member} Member
  * @typedef {import("./transports.js").Reply} Reply
  * @typedef {object} OwnWishes

@@ -5,11 +5,27 @@ const kAgent = kGlobal.navigator?.userAgent;
 
 export const kIsBrowser = "document" in globalThis || "importScripts" in globalThis;
 export const kIsNode = kGlobal.process?.release?.name === "node" && (kAgent ?? "Node.js").startsWith("Node.js");
+/** A real page or web worker has no asynchronous context, and so no other user for each call. */
+export const kServesOneUser = kIsBrowser && !kGlobal.process?.versions?.node;
 /**
  * In workerd, timers and connections belong to the incoming request that made them, and vanish with it. A client that
  * outlives requests must not let one call depend on what another has begun.
  */
 export const kEndsWithRequest = kAgent === "Cloudflare-Workers" || "WebSocketPair" in globalThis;
+
+/**
+ * Returns a function that runs a job in the asynchronous context of this call, one job at a time. Every runtime keeps
+ * the context of a `then`, while only some offer AsyncLocalStorage.snapshot().
+ * @returns {(job: () => unknown) => Promise<unknown>}
+ */
+export function captureContext() {
+  /** @type {(job: () => void) => void} */
+  let start;
+  /** @type {() => void} */
+  const wait = () => void new Promise((resolve) => start = resolve).then((job) => (wait(), job()));
+  wait();
+  return (job) => new Promise((resolve) => start(() => resolve((async () => job())())));
+}
 
 /** Whether fetch() hands out a body before it has ended. React Native's does not. */
 export const canStream = () => "ReadableStream" in globalThis && "body" in Response.prototype;

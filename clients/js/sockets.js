@@ -1,4 +1,5 @@
-// One WebSocket that subscriptions and holds share. Its Connection decides when there is one, and which token it has.
+// One WebSocket that subscriptions and holds share. Its Connection decides when there is one. All its tenants have its
+// token.
 
 // Pages cannot see pings, so the client asks for a sign of life: it ends this subscription, which never exists.
 const kProbeSid = 0;
@@ -25,6 +26,7 @@ const kUnusedMs = 1_000;
  * @property {() => void} end sends its last message
  * @property {(error: unknown) => void} fail
  * @property {(health: import("./connection.js").Health) => void} onHealth
+ * @property {boolean} [isHandedOver] It was ended to resume on another socket.
  *
  * @typedef {object} Times
  * @property {number} probeEvery
@@ -50,6 +52,8 @@ export class SharedSocket {
   #state = "opening";
   /** @type {Map<number, Tenant>} */
   #feeds = new Map();
+  /** @type {WeakMap<Tenant, {identity: import("./identity.js").Identity, span: import("./span.js").Span}>} */
+  #terms = new WeakMap();
   /**
    * The subscriptions that the broker has not confirmed, each with what it calls while events of others are ahead.
    * @type {Map<number, () => void>}
@@ -79,6 +83,15 @@ export class SharedSocket {
     return this.#state === "working";
   }
 
+  /**
+   * Whether it has room for a tenant that asks this member with this token.
+   * @param {import("./members.js").Member} member
+   * @param {string} token
+   */
+  fits(member, token) {
+    return this.member === member && this.#token === token && !this.isFull;
+  }
+
   /** @param {import("./socket_calls.js").Open} open */
   connect(open) {
     this.#after(this.#times.late, () => {
@@ -100,10 +113,11 @@ export class SharedSocket {
   /**
    * Settles with the broker's first word about the tenant, which stays until the span ends.
    * @param {(channel: Channel) => Tenant} make
+   * @param {import("./identity.js").Identity} identity
    * @param {import("./span.js").Span} span
    * @param {() => void} onProgress
    */
-  admit(make, span, onProgress) {
+  admit(make, identity, span, onProgress) {
     const sid = ++this.#lastSid;
     const feed = make({
       send: (message) => void (this.#feeds.has(sid) && this.#send({...message, sid})),
@@ -114,6 +128,7 @@ export class SharedSocket {
       member: this.member,
     });
     this.#feeds.set(sid, feed);
+    this.#terms.set(feed, {identity, span});
     this.#unconfirmed.set(sid, onProgress);
     feed.begin();
     span.onEnd(() => {
@@ -137,12 +152,16 @@ export class SharedSocket {
     this.#unconfirmed.clear();
   }
 
-  /**
-   * Replaces the token without interrupting a subscription.
-   * @param {string} token
-   */
-  authenticate(token) {
-    if (token === this.#token || token === "") return;
+  /** Takes the new token of a tenant without interrupting it. Tenants with another token leave for another socket. */
+  followTokens() {
+    const tokenOf = (/** @type {Tenant} */ feed) => this.#terms.get(feed)?.identity.last;
+    const feeds = [...this.#feeds.values()];
+    const token = feeds.map(tokenOf).find((one) => one && one !== this.#token);
+    if (!token) return;
+    for (const feed of feeds.filter((one) => tokenOf(one) !== token)) {
+      feed.isHandedOver = true;
+      this.#terms.get(feed)?.span.abort();
+    }
     this.#token = token;
     if (this.#state !== "opening") this.#sendToken();
   }

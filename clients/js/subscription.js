@@ -22,7 +22,6 @@ const kWorkedMs = 5_000;
 export class Subscription {
   #requests;
   #connection;
-  #identity;
   #topics;
   #filter;
   #options;
@@ -73,7 +72,7 @@ export class Subscription {
   constructor(requests, connection, topics, options) {
     this.#requests = requests;
     this.#connection = connection;
-    this.#identity = connection.identity();
+    this.identity = connection.identity();
     this.#topics = [topics].flat();
     this.#filter = filterQuery(options);
     if (options.removals && !options.onNotice) throw badArgument("removals needs onNotice, which gets them");
@@ -212,7 +211,7 @@ export class Subscription {
   #wishes(query, headers) {
     const {deadline, reconnectFor = Infinity} = this.#options;
     const limit = this.#wasOpen ? {deadline: reconnectFor} : {deadline, isFirm: deadline !== undefined};
-    return {query, headers, identity: this.#identity, signal: this.#stop.signal, ...limit};
+    return {query, headers, identity: this.identity, signal: this.#stop.signal, ...limit};
   }
 
   /** The cursor behind all that was acknowledged before. As for a stream, a missing topic is no error. */
@@ -288,6 +287,6 @@ export class Subscription {
     if (error.code !== "unauthenticated") throw error;
     const {token} = /** @type {Opened} */ (this.#opened).stream;
     this.#connection.report(this, "connecting");
-    if (!(await this.#identity.replace(token, Infinity, this.#stop.signal))) throw error;
+    if (!(await this.identity.replace(token, Infinity, this.#stop.signal))) throw error;
   }
 }

@@ -68,9 +68,8 @@ export interface ConnectOptions {
 export type State = "idle" | "connecting" | "live" | "stale" | "offline" | "signed-out" | "closed";
 
 /**
- * Returns the current token. It is called for each request, one call at a time, so cache a token that is expensive to
- * get. It runs in the caller's asynchronous context. Only queued publishes, and subscriptions that share a WebSocket,
- * share its result.
+ * Returns the current token. It is asked for each call, one at a time, so cache the token. It runs in the caller's
+ * asynchronous context. Publishes share a request, and subscriptions a WebSocket, only while their tokens are equal.
  *
  * - `expiring`: the JWT of the subscriptions ends soon. A new one replaces it on their open WebSocket.
  * - `rejected`: a broker has responded with 401. The same token, or none, ends the call or subscription.

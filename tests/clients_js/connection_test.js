@@ -1,6 +1,7 @@
 // The state machine behind a page's subscriptions, with a scripted broker and network: transports, tokens and states.
 
 import assert from "node:assert/strict";
+import {AsyncLocalStorage} from "node:async_hooks";
 import {test} from "node:test";
 
 import {eventAt} from "./faulty_server.js";
@@ -112,8 +113,8 @@ class World {
   }
 
   /** Returns for each topic what its loop has got: events, notices of a loss, and an error's code. */
-  follow(count, options) {
-    return topicsTo(count).map((topic) => {
+  follow(count, options, topics = topicsTo(count)) {
+    return topics.map((topic) => {
       const seen = [];
       const onNotice = ({kind}) => kind === "lost" && seen.push(kind);
       (async () => {
@@ -260,6 +261,27 @@ test("a JWT is renewed on the open socket, once for all, also after a failure", 
     assert.deepEqual(asked, Array(2).fill({rejected: false, expiring: true}));
     assert.deepEqual(world.sockets.map(({sent}) => sent.flatMap((message) => message.token ?? [])), [tokens]);
     assert.deepEqual([seen, world.states], [Array(20).fill([1]), ["connecting", "live"]]);
+  })(t);
+});
+
+/** For each open socket, its last token and the topics of its subscriptions. */
+const tenantsOf = (world) => world.open.map(({sent, subscriptions}) => [sent.findLast(({token}) => token).token,
+  ...sent.filter(({op, sid}) => op === "sub" && subscriptions.has(sid)).flatMap(({topic}) => topic)]);
+
+test("subscriptions share a socket only while their tokens are equal", (t) => {
+  const user = new AsyncLocalStorage();
+  const guest = jwt("guest", 100_000);
+  const tokens = {ann: guest, bob: guest, eve: "eve"};
+  const token = ({expiring}) => (tokens[user.getStore()] = expiring ? user.getStore() : tokens[user.getStore()]);
+  return inWorld({token}, async (world, clock) => {
+    const seen = ["ann", "eve", "bob", "ann"].flatMap((name) => user.run(name, () => world.follow(1, {}, [name])));
+    await clock.advance(100);
+    assert.deepEqual(tenantsOf(world), [[guest, "ann", "bob", "ann"], ["eve", "eve"]]);
+    await clock.advance(60_000);
+    assert.deepEqual(tenantsOf(world), [["ann", "ann", "ann"], ["eve", "eve"], ["bob", "bob"]]);
+    world.publish();
+    await clock.advance(20);
+    assert.deepEqual([seen, world.sockets.length], [Array(4).fill([1, 2]), 3]);
   })(t);
 });
 

@@ -215,7 +215,7 @@ test("the callback is not called for those who have given up waiting for it", (t
   assert.deepEqual([calls.all, calls.most], [3, 1]);
 }));
 
-test("publishes and streams keep their token while the callback throws", (t) => inVirtualTime(t, async (clock) => {
+test("a stream keeps its token while the callback throws", (t) => inVirtualTime(t, async (clock) => {
   const cut = {control: "problem", type: "urn:weir:problem:stopping", status: 503, safe_to_retry: true};
   const messages = [eventAt(1), cut, eventAt(2)];
   const respond = (request) =>
@@ -227,7 +227,66 @@ test("publishes and streams keep their token while the callback throws", (t) => 
       delete tokens.ann;
       if (data === 2) break;
     }
-    await weir.publish("a", 2);
   });
-  assert.deepEqual(asked.map(tokenOf), Array(4).fill("ann"));
+  assert.deepEqual(asked.map(tokenOf), Array(3).fill("ann"));
+}));
+
+const eventsOf = ({url, body}) =>
+  (url.pathname === "/v1/batch" ? JSON.parse(body).publish : body.trimEnd().split("\n").map(JSON.parse));
+const storeAll = (request) => Response.json({results: eventsOf(request).map(({topic, id}) => ({topic, id}))});
+/** The token and the data of each request. */
+const carried = (asked) => asked.map((one) => `${tokenOf(one)}: ${eventsOf(one).map(({data}) => data).join(" ")}`);
+/** The first request takes until all other calls have their tokens. */
+const slowly = (clock, respond) => async (request, count) =>
+  (await clock.advance(count === 1 ? 2_000 : 0), respond(request));
+
+test("publishes share a request only if their tokens are equal", (t) => inVirtualTime(t, async (clock) => {
+  const {weir, as, asked, calls} = startServer(clock, {respond: slowly(clock, storeAll)});
+  const names = ["ann", "ann", "ann", "bob", "bob", "ann"];
+  await Promise.all([...names.map((name, n) => as(name, () => weir.publish("a", name + n))),
+    as("bob", () => weir.batch({publish: [{topic: "a", data: "batch"}]})),
+    as("ann", () => weir.publishAll("a", [{data: "all"}]))]);
+  assert.deepEqual(carried(asked),
+      ["ann: ann0", "ann: ann1 ann2", "bob: bob3 bob4", "ann: ann5", "bob: batch", "ann: all"]);
+  assert.deepEqual([calls.all, calls.most], [8, 1]);
+}));
+
+test("publishes whose common token is rejected each get their own next one", (t) => inVirtualTime(t, async (clock) => {
+  const signedIn = [];
+  const signIn = (name, tokens) => name !== "eve" && signedIn.push(tokens[name] = name);
+  const respond = (request) => (tokenOf(request) === "guest" ? problem(401, "unauthenticated") : storeAll(request));
+  const {weir, as, tokens, asked} = startServer(clock, {respond: slowly(clock, respond), signIn});
+  Object.assign(tokens, {ops: "ops", ann: "guest", bob: "guest", eve: "guest"});
+  const outcomes = await Promise.allSettled(["ops", "ann", "ann", "bob", "eve", "ann"].map(
+      (name, n) => as(name, () => weir.publish("a", name + n))));
+  assert.deepEqual(carried(asked).filter((text) => !text.startsWith("guest")),
+      ["ops: ops0", "ann: ann1 ann2", "bob: bob3", "ann: ann5"]);
+  assert.deepEqual(outcomes.flatMap(({reason}, n) => (reason ? [n, reason.status] : [])), [4, 401]);
+  assert.deepEqual(signedIn, ["ann", "bob"]);
+}));
+
+test("a publish without a user borrows no token, and does not hold up others", (t) => inVirtualTime(t, async (clock) => {
+  const {weir, as, asked} = startServer(clock, {respond: storeAll});
+  await as("ann", () => weir.publish("a", "first"));
+  const refused = as("visitor", () => weir.publish("a", "intruder"));
+  await Promise.all([assert.rejects(refused, {code: "unauthenticated", message: /no session/}),
+    as("bob", () => weir.publish("a", "second", {deadline: 1_000}))]);
+  assert.deepEqual(carried(asked), ["ann: first", "bob: second"]);
+}));
+
+test("publishes wait for a login service in their order, and one retries", (t) => inVirtualTime(t, async (clock) => {
+  let failures = 0;
+  const token = () => (performance.now() < 3_000 ? assert.fail(`failure ${++failures}`) : "ann");
+  const {fetch, asked} = fakeBroker(storeAll);
+  const weir = connect({servers, token, fetch});
+  const numbers = Array.from({length: 50}, (_, n) => n);
+  await Promise.all(numbers.map((n) => weir.publish("a", n)));
+  assert.deepEqual(asked.flatMap(eventsOf).map(({data}) => data), numbers);
+  assert.ok(failures < numbers.length + 10, `${failures} failures`);
+}));
+
+test("a sign-in that fails after a lost response leaves the outcome unknown", (t) => inVirtualTime(t, async () => {
+  const {fetch} = fakeBroker((request, count) => (count === 1 ? Promise.reject(new Error("reset")) : onlyNew(request)));
+  const token = ({rejected}) => (rejected ? assert.fail("vault is down") : "old");
+  await assert.rejects(connect({servers, token, fetch, tokenRetry: 0}).publish("a", 1), {code: "outcome-unknown"});
 }));
