@@ -96,8 +96,8 @@ class Client {
     const encoded = new EncodedEvents(defaults).addAll(events, "events", "event");
     if (last) encoded.markLast();
     if (encoded.lines.length === 0) return {topic, results: [], stored: 0, duplicates: 0, cursor: ""};
-    const write = topicWrite(topic, encoded, expect);
-    const result = await this.#queue.add({topic, events: encoded, write, expect}, deadline, signal);
+    const write = expect === undefined ? undefined : topicWrite(topic, encoded, expect);
+    const result = await this.#queue.add({topic, events: encoded, write, expect, isList: true}, deadline, signal);
     result.cursor ??= "";
     return result;
   }

@@ -12,7 +12,7 @@ import {Pace} from "./pace.js";
 import {explain, pathOf, renameDueTime, resultOf, shareOf, topicWrite} from "./publishing.js";
 import {requestOf} from "./request.js";
 import {kEndsWithRequest} from "./runtime.js";
-import {areResultsOf, bodyOf, canShare, isAtomic, isRefusal} from "./shared_request.js";
+import {areResultsOf, bodyOf, canShare, eventCountOf, isAtomic, isRefusal} from "./shared_request.js";
 import {Span, kTimerMax, onAbort} from "./span.js";
 import {Stalls} from "./stalls.js";
 import {Tries} from "./tries.js";
@@ -31,12 +31,14 @@ const kStallsMax = 3;
  * @typedef {object} Work
  * @property {string} topic
  * @property {import("./encoding.js").EncodedEvents} events
- * @property {import("./publishing.js").Write} [write] the request of a call that is more than one plain event
+ * @property {import("./publishing.js").Write} [write] the request of a call that is more than plain events
+ * @property {boolean} [isList] Its result is that of publishAll().
  * @property {import("./weir.js").Expectation} [expect] the next offset of its topic
  *
  * @typedef {object} State
  * @property {import("./identity.js").Identity} identity
  * @property {number} size in characters
+ * @property {unknown} body of its own request
  * @property {number} began by performance.now()
  * @property {number} seenAt when it last ran attend(), by performance.now()
  * @property {number | undefined} deadline its own
@@ -128,7 +130,7 @@ export class PublishQueue {
    * @param {AbortSignal | undefined} signal
    * @returns {Promise<any>}
    */
-  add({topic, events, write, expect}, deadline, signal) {
+  add({topic, events, write, expect, isList}, deadline, signal) {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) throw signal.reason;
       if (this.#onEmpty) throw closedError();
@@ -138,10 +140,12 @@ export class PublishQueue {
         throw explain(new WeirError("overloaded", detail, {context, safeToRetry: true}), events);
       }
       // A call with its own request holds its events twice.
-      const size = write ? 2 * (write.request.wishes.body?.length ?? 0) : topic.length + events.lines[0].length + 12;
+      const body = write?.request.wishes.body;
+      const size = write ? 2 * (body?.length ?? 0) :
+        events.lines.reduce((sum, line) => sum + topic.length + line.length + 12, 0);
       const [identity, began] = [this.#newIdentity(), performance.now()];
       /** @type {Call} */
-      const call = {topic, events, write, expect, identity, size, began, seenAt: began, deadline, signal,
+      const call = {topic, events, write, expect, isList, identity, size, body, began, seenAt: began, deadline, signal,
         callsMax: Infinity, stalls: 0, tries: undefined, timer: undefined, unwatch: undefined, wake: undefined,
         after: undefined, left: undefined, onLeave: undefined, resolve, reject};
       const earlier = this.#order.isEmpty ? [] : this.#order.earlier(keysOf(call));
@@ -257,7 +261,7 @@ export class PublishQueue {
   #fail(call, error) {
     if (!this.#leave(call)) return;
     const own = error instanceof WeirError ? copyOf(error, contextOf(call)) : error;
-    call.reject(explain(own, call.events, call.write?.request.wishes.body));
+    call.reject(explain(own, call.events, call.body));
   }
 
   /**
@@ -302,14 +306,15 @@ export class PublishQueue {
     if (!canShare(first)) return [first];
     const calls = [];
     const topics = new Set();
-    const callsMax = Math.min(first.callsMax, this.#pace.calls);
-    let size = 0;
+    let [size, count] = [0, 0];
     for (const call of this.#calls) {
       size += call.size;
+      count += call.events.lines.length;
+      const isFull = size > this.#pace.size || count > this.#pace.events || calls.length >= first.callsMax;
       // The broker checks all expectations before it stores an event.
       const mustWait = call.after || call.identity.last !== first.identity.last ||
           (call.write && (!canShare(call) || topics.has(call.topic)));
-      if (call !== first && (mustWait || size > this.#pace.size || calls.length >= callsMax)) break;
+      if (call !== first && (mustWait || isFull)) break;
       calls.push(call);
       topics.add(call.topic);
     }
@@ -336,7 +341,7 @@ export class PublishQueue {
       else if (error instanceof WeirError) this.#noteFailure();
       if (!isRefusal(error) || calls.length === 1) {
         for (const call of calls) this.#fail(call, error);
-      } else if (error.problem.reason === "burst-exceeded" && error.problem.burst < calls.length) {
+      } else if (error.problem.reason === "burst-exceeded" && error.problem.burst < eventCountOf(calls)) {
         this.#pace.cap(error.problem.burst);
       } else {
         for (const call of calls) call.callsMax = Math.ceil(calls.length / 2);
@@ -376,6 +381,7 @@ export class PublishQueue {
   /** @param {Call} call */
   async #sendAlone(call) {
     const write = call.write ?? topicWrite(call.topic, call.events, undefined);
+    call.body = write.request.wishes.body;
     const response = await this.#fly(write.request, [call]);
     const result = write.read ? write.read(response, call.tries) : resultOf(write, response);
     if (this.#leave(call)) call.resolve(result);
@@ -401,7 +407,7 @@ export class PublishQueue {
       const [{problem, cursor}] = own;
       own.forEach(renameDueTime);
       if (problem) this.#fail(call, fromProblem(request.context, problem));
-      else if (this.#leave(call)) call.resolve(call.write ? shareOf(call.topic, own) : {results: own, cursor});
+      else if (this.#leave(call)) call.resolve(call.isList ? shareOf(call.topic, own) : {results: own, cursor});
     }
   }
 
@@ -430,7 +436,7 @@ export class PublishQueue {
       const wishes = {...request.wishes, identity, hasOwnTraces, signal, isPaced: true};
       const response = await this.#requests.sendNow({...request, wishes}, tries, end - began);
       const size = calls.reduce((sum, call) => sum + call.size, 0);
-      this.#pace.succeeded({calls: calls.length, size}, performance.now() - began);
+      this.#pace.succeeded({calls: calls.length, events: eventCountOf(calls), size}, performance.now() - began);
       this.#noteProgress();
       return response;
     } finally {

@@ -16,8 +16,14 @@ function membersOf({topic, events: {lines}}) {
  */
 export const canShare = ({write, expect = NaN}) => !write || (Number.isSafeInteger(expect) && Number(expect) >= 0);
 
+/**
+ * A request is atomic if one of its calls must be. When it is refused, the queue splits it.
+ * @param {Call[]} calls
+ */
+export const isAtomic = (calls) => calls.some(({write, events}) => write || events.lines.length > 1);
+
 /** @param {Call[]} calls */
-export const isAtomic = (calls) => calls.some(({write}) => write);
+export const eventCountOf = (calls) => calls.reduce((count, {events}) => count + events.lines.length, 0);
 
 /** @param {Call[]} calls */
 export function bodyOf(calls) {

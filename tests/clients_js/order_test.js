@@ -138,6 +138,36 @@ test("an overloaded broker with low limits keeps the order", async (t) => {
   assert.ok(statuses.has(413));
 });
 
+test("a call of publishAll is the same alone and with others", async (t) => {
+  const weir = (await startCluster(t, {nodes: 1})).connect();
+  const deliverAt = new Date(Date.now() + 3_600_000);
+  const lists = [
+    [{id: "a", data: 1, key: "k"}, {id: "b", data: new Uint8Array([0, 255])}],
+    [{id: "b", data: new Uint8Array([0, 255])}, {id: "c", data: 3}],
+    [{id: "d", data: 4, key: "k", deliverAt, replace: true}, {id: "e", data: 5}],
+    [{id: "f", data: 6, key: "k", deliverAt, replace: true}],
+    [{id: "f", data: 6, key: "k", deliverAt, replace: true}],
+    [{id: "a", data: 1, key: "k"}],
+    [{id: "g", data: 7}, {id: "a", data: "other"}],
+    [{id: "h", data: 8}, {id: "i", data: 9, key: "k".repeat(2_000)}],
+    [{id: "j", data: 10}, {id: "k", data: 11, last: true}],
+    [{id: "l", data: 12}, {id: "m", data: 13}],
+  ];
+  const publish = (topic, events) => weir.publishAll(topic, events).then(
+      ({topic: named, cursor, results, ...counts}) =>
+        [named === topic, cursor === "", counts, results.map(({position, ...result}) => result)],
+      ({code, status, safeToRetry, ids}) => [code, status, safeToRetry, ids]);
+  const state = async (topic) => [(await all(weir, topic)).map(({id}) => id).join(""),
+    await weir.cancel(topic, "d"), await weir.cancel(topic, "f")];
+  // Without the refused calls, one request carries them all.
+  for (const [n, some] of [lists.slice(0, 6), lists.slice(-2), lists].entries()) {
+    const alone = [];
+    for (const events of some) alone.push(await publish(`alone/${n}`, events));
+    assert.deepEqual(await Promise.all(some.map((events) => publish(`shared/${n}`, events))), alone);
+    assert.deepEqual(await state(`shared/${n}`), await state(`alone/${n}`));
+  }
+});
+
 test("an event is the same alone and with others", async (t) => {
   await checkSharing((await startCluster(t, {nodes: 1})).connect());
 });

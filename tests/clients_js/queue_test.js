@@ -60,7 +60,7 @@ test("one request is in flight, and no call overtakes one that is retried", (t) 
       weir.publish("a", 5, {expect: 5}), weir.batch({publish: [{topic: "a", data: 6}]}), weir.publish("a", 7));
   await Promise.all(calls);
   assert.deepEqual(log, numbersTo(8));
-  assert.deepEqual(carried(), [[0], [1, 2], [3, 4], [5], [6], [7]].flatMap((data) => [data, data]));
+  assert.deepEqual(carried(), [[0], [1, 2, 3, 4], [5], [6], [7]].flatMap((data) => [data, data]));
 }));
 
 test("a refused event fails only its call, with an error of its own", async () => {
@@ -187,6 +187,23 @@ test("calls with `expect` share an atomic request, one for each topic", async ()
   assert.deepEqual([isAtomic(asked[0]), JSON.parse(asked[0].body).expect], [true, {a: {next: 0}, c: {next: 7}}]);
   assert.deepEqual(results.map(({topic, cursor}) => `${topic} ${cursor}`), ["a e.1", "b e.2", "c e.4", "b e.5"]);
   assert.deepEqual(results[2].results, [{id: "x", offset: 2}, {id: "y", offset: 3}]);
+});
+
+test("calls of publishAll share an atomic request, and one that is refused fails alone", async () => {
+  const {weir, asked, carried, log} = client(store);
+  const publish = (lists) => lists.map((list) => weir.publishAll("a", list.map((data) => ({data}))));
+  const results = await Promise.all(publish([[0, 1], [2], [3, 4]]));
+  assert.deepEqual([carried(), isAtomic(asked[0])], [[numbersTo(5)], true]);
+  assert.deepEqual(results.map(({stored, cursor}) => `${stored} ${cursor}`), ["2 e.2", "1 e.3", "2 e.5"]);
+  const codes = await codesOf(publish([[5, 6], ["lost", "bad"], [7, 8], ["bad"], [9]]));
+  assert.deepEqual([codes, log], [["stored", "id-reuse", "stored", "id-reuse", "stored"], numbersTo(10)]);
+});
+
+test("calls of publishAll that exceed a burst together are sent within it", async () => {
+  const tooMany = () => problem(413, "too-large", {reason: "burst-exceeded", burst: 7});
+  const {weir, carried} = client((request, log) => (eventsOf(request).length > 7 ? tooMany() : store(request, log)));
+  await Promise.all(numbersTo(6).map((data) => weir.publishAll("a", Array(3).fill({data}))));
+  assert.deepEqual(carried().map(({length}) => length), [18, 6, 6, 6]);
 });
 
 test("a full queue holds up ready(), but refuses nothing", (t) => inVirtualTime(t, async (clock) => {

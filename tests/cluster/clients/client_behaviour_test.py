@@ -48,7 +48,8 @@ def applies(rule, client):
         publishes = any(step["do"] in ("publish", "publish_all") for step in rule["steps"])
         if rule["area"] not in PUBLISHING_AREAS or not publishes or rule["when"] in NOT_FOR_BATCH_PUBLISHER:
             return False
-    return {"asyncio": "python", "queue": "cpp"}.get(client, client) not in rule.get("except", {})
+    names = {"python": ("python", "blocking"), "asyncio": ("python",), "queue": ("cpp",)}.get(client, (client,))
+    return rule.get("except", {}).keys().isdisjoint(names)
 
 
 def commands():
