@@ -10,8 +10,6 @@ import {withActiveTrace} from "./trace.js";
 const kEventBytesMax = 2 ** 20;
 export const kBatchBytesMax = 8 * 2 ** 20;
 const kBatchEventsMax = 65_536;
-// Arguments of one call are bounded; this many are safe everywhere.
-const kBytesAtOnce = 8_192;
 const kEncoder = new TextEncoder();
 
 /**
@@ -96,14 +94,8 @@ function marksOf(event, defaults) {
   return {last: event.last || undefined, ttl: inMs(ttl), replace: replace || undefined};
 }
 
-/** @param {Uint8Array} bytes */
-export function base64Of(bytes) {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += kBytesAtOnce) {
-    text += String.fromCharCode(...bytes.subarray(at, at + kBytesAtOnce));
-  }
-  return btoa(text);
-}
+/** @type {(bytes: Uint8Array) => string} */
+export const base64Of = (bytes) => /** @type {any} */ (bytes).toBase64();
 
 /** @param {Uint8Array} bytes @returns {Payload} */
 const bytesPayload = (bytes) => ({member: `"data_base64":"${base64Of(bytes)}"`, size: bytes.length});

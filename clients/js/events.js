@@ -7,6 +7,8 @@ const kTextType = /^\s*text\//i;
 /** @type {Record<string, number>} */
 const kUnitsMs = {ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000};
 const kDecoder = new TextDecoder("utf-8", {fatal: true, ignoreBOM: true});
+// To allocate the bytes of a short text takes longer than to decode it.
+const kScratch = new Uint8Array(64 * 1_024);
 
 /** @param {string} contentType */
 export const isJsonType = (contentType) => contentType === "application/json" || kJsonType.test(contentType);
@@ -30,11 +32,16 @@ export function msOf(duration) {
   return unit ? Number(count) * kUnitsMs[unit] : undefined;
 }
 
-/** @param {string} binary one character for each byte */
-export function toBytes(binary) {
-  const bytes = new Uint8Array(binary.length);
-  for (let at = 0; at < binary.length; at++) bytes[at] = binary.charCodeAt(at);
-  return bytes;
+/** @type {(base64: string) => Uint8Array} */
+export const toBytes = (base64) => /** @type {any} */ (Uint8Array).fromBase64(base64);
+
+/**
+ * Throws if the bytes are not UTF-8.
+ * @param {string} base64
+ */
+function toText(base64) {
+  if (base64.length > kScratch.length) return kDecoder.decode(toBytes(base64));
+  return kDecoder.decode(kScratch.subarray(0, /** @type {any} */ (kScratch).setFromBase64(base64).written));
 }
 
 /** Lets a subclass give its private fields to any object. */
@@ -76,16 +83,15 @@ export const originalOf = (event) => Parsed.textOf(event.data) ?? event[kText];
  * @returns {{data: any, text?: string}}
  */
 function decode(base64, contentType) {
-  const binary = atob(base64);
   const isJson = isJsonType(contentType);
-  if (!isJson && !(kTextType.test(contentType) && fitsCharset(binary, contentType))) return {data: toBytes(binary)};
   try {
-    const text = /[^\0-\x7f]/.test(binary) ? kDecoder.decode(toBytes(binary)) : binary;
-    return {data: isJson ? JSON.parse(text) : text, text};
+    const text = isJson || kTextType.test(contentType) ? toText(base64) : undefined;
+    if (text !== undefined && isJson) return {data: JSON.parse(text), text};
+    if (text !== undefined && fitsCharset(text, contentType)) return {data: text, text};
   } catch {
     // Not what its type says.
-    return {data: toBytes(binary)};
   }
+  return {data: toBytes(base64)};
 }
 
 /**
@@ -93,7 +99,7 @@ function decode(base64, contentType) {
  * @param {Record<string, any>} header
  * @param {string} part
  */
-const partOf = (header, part) => (`${part}_base64` in header ? toBytes(atob(header[`${part}_base64`])) : header[part]);
+const partOf = (header, part) => (`${part}_base64` in header ? toBytes(header[`${part}_base64`]) : header[part]);
 
 /** @typedef {import("./weir.js").WeirEvent} Promised */
 
@@ -119,7 +125,7 @@ export class WeirEvent {
     if (event.batch !== undefined) this.batch = event.batch;
     if (event.partition !== undefined) this.partition = event.partition;
     if (event.created !== undefined) this.created = event.created;
-    if (event.key_base64 !== undefined) this.keyBytes = toBytes(atob(event.key_base64));
+    if (event.key_base64 !== undefined) this.keyBytes = toBytes(event.key_base64);
     if (event.raw_headers !== undefined) {
       this.rawHeaders = event.raw_headers.map(
           (/** @type {any} */ header) => ({name: partOf(header, "name"), value: partOf(header, "value")}));

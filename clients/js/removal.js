@@ -49,7 +49,7 @@ export async function removeEvents(requests, topic, selector, {dryRun, keepCurre
     report.removed += body.removed;
     report.copies += body.copies ?? 0;
     for (const {topic, key = "", key_base64: base64} of body.current ?? []) {
-      const row = {topic, key: base64 ? toBytes(atob(base64)) : key};
+      const row = {topic, key: base64 ? toBytes(base64) : key};
       current.set(nameOfKey(topic, row.key), row);
     }
     if (next === undefined) break;
