@@ -40,7 +40,7 @@ class Client {
     this.#requests = new Requests(options);
     this.#queue = new PublishQueue(this.#requests, options);
     this.#connection = new Connection(this.#requests, options);
-    this.#holds = new Holds(this.#requests, this.#queue, this.#connection, options);
+    this.#holds = new Holds(this.#requests, this.#queue, this.#connection);
   }
 
   get state() {

@@ -87,7 +87,8 @@ export class Connection {
   #announced = "idle";
 
   /** @param {import("./requests.js").Requests} requests @param {import("./weir.js").ConnectOptions} options */
-  constructor(requests, options, {openSocket, mayUseHttp} = chooseStreams(options)) {
+  constructor(requests, options) {
+    const {openSocket, mayUseHttp} = chooseStreams(options);
     this.#requests = requests;
     this.#openSocket = openSocket;
     /** For a new subscription or hold. */
@@ -105,10 +106,6 @@ export class Connection {
     if (this.#isOffline || this.#backoff.failures >= kOfflineAfter) return "offline";
     if (this.#counts.connecting > 0 || this.#backoff.failures > 0) return "connecting";
     return this.#counts.stale > 0 ? "stale" : "live";
-  }
-
-  get hasSockets() {
-    return this.#openSocket !== undefined;
   }
 
   /** @param {(state: State) => void} listener */

@@ -2,7 +2,6 @@
 // holding it. Where no socket can hold it, that is every third of its ttl.
 
 import {checkCall} from "./arguments.js";
-import {Connection} from "./connection.js";
 import {EncodedEvents, textOf} from "./encoding.js";
 import {WeirError, badArgument, closedError} from "./error.js";
 import {HeldKey} from "./held_key.js";
@@ -11,7 +10,6 @@ import {nameOfKey} from "./keys.js";
 import {pauseAfter} from "./members.js";
 import {pathOf} from "./publishing.js";
 import {Span, pause} from "./span.js";
-import {chooseHoldSockets} from "./transports.js";
 
 const kBeatsPerTtl = 3;
 // A socket that has held a key for this long has worked.
@@ -20,6 +18,7 @@ const kWorkedMs = 5_000;
 const kLateMs = 30_000;
 
 /**
+ * @typedef {import("./connection.js").Connection} Connection
  * @typedef {import("./weir.js").CallOptions} CallOptions
  * @typedef {import("./weir.js").HoldOptions} HoldOptions
  * @typedef {import("./weir.js").Hold} Promised
@@ -238,9 +237,7 @@ class Hold {
 export class Holds {
   #requests;
   #queue;
-  #options;
-  /** @type {Connection | undefined} */
-  #shared;
+  #connection;
   /** @type {Set<Hold>} */
   #all = new Set();
   /**
@@ -254,13 +251,11 @@ export class Holds {
    * @param {import("./requests.js").Requests} requests
    * @param {import("./publish_queue.js").PublishQueue} queue
    * @param {Connection} connection of the subscriptions
-   * @param {import("./weir.js").ConnectOptions} options
    */
-  constructor(requests, queue, connection, options) {
+  constructor(requests, queue, connection) {
     this.#requests = requests;
     this.#queue = queue;
-    this.#options = options;
-    this.#shared = connection.hasSockets ? connection : undefined;
+    this.#connection = connection;
   }
 
   get size() {
@@ -276,7 +271,7 @@ export class Holds {
     const hold = new Hold({
       requests: this.#requests,
       queue: this.#queue,
-      connection: this.#connection(),
+      connection: this.#connection,
       onHeld: (held) => {
         if (this.#latest.get(name) !== held) this.#latest.get(name)?.yieldKey();
         this.#latest.set(name, held);
@@ -301,13 +296,5 @@ export class Holds {
   async close() {
     this.#isClosed = true;
     await Promise.allSettled([...this.#all].map((hold) => hold.release()));
-  }
-
-  #connection() {
-    if (this.#shared) return this.#shared;
-    const connection = new Connection(this.#requests, this.#options, chooseHoldSockets(this.#options));
-    // A socket has one token, and a server's callback may return that of another user for each call.
-    if (typeof this.#options.token !== "function") this.#shared = connection;
-    return connection;
   }
 }

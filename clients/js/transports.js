@@ -81,7 +81,7 @@ export function chooseTransports({fetch, transport}) {
 }
 
 /**
- * Returns what opens a WebSocket for subscriptions, if they are to use one, and whether they may use HTTP.
+ * Returns what opens a WebSocket for subscriptions and holds, if they are to use one, and whether they may use HTTP.
  * @param {import("./weir.js").ConnectOptions} options
  */
 export function chooseStreams({fetch, transport = "auto"}) {
@@ -91,16 +91,7 @@ export function chooseStreams({fetch, transport = "auto"}) {
     if (!open || kEndsWithRequest) throw badArgument("subscriptions cannot share a WebSocket in this runtime");
     return {openSocket: open, mayUseHttp: false};
   }
-  // Node has no limit on connections.
-  const prefersHttp = fetch || !open || open === openNodeSocket || kEndsWithRequest;
+  // Node's sockets would go around the proxy and the certificates that a program has given its fetch().
+  const prefersHttp = fetch || !open || (open === openNodeSocket && !canReplaceFetch()) || kEndsWithRequest;
   return prefersHttp ? {openSocket: undefined, mayUseHttp: true} : {openSocket: open, mayUseHttp: canStream()};
-}
-
-/**
- * The same for holds, where subscriptions use HTTP.
- * @param {import("./weir.js").ConnectOptions} options
- */
-export function chooseHoldSockets(options) {
-  const isDirect = kIsNode && !kIsBrowser && !options.fetch && options.transport !== "http" && canReplaceFetch();
-  return {openSocket: isDirect ? openNodeSocket : undefined, mayUseHttp: true};
 }

@@ -43,8 +43,8 @@ export interface ConnectOptions {
   /** Gets every request, in place of the global `fetch`, of `node:http` and of WebSockets. */
   fetch?: typeof fetch;
   /**
-   * `auto` (default): subscriptions share a WebSocket, and use HTTP while none gets through; in Node and workerd, and
-   * with `fetch`, they use HTTP. `websocket`: they use nothing else, also in Node. `http`: no WebSocket is opened.
+   * `auto` (default): subscriptions share a WebSocket, and use HTTP while none gets through; in workerd, and with
+   * `fetch`, they use HTTP. `websocket`: they use nothing else. `http`: no WebSocket is opened.
    */
   transport?: "auto" | "websocket" | "http";
   /**
@@ -55,7 +55,7 @@ export interface ConnectOptions {
 }
 
 /**
- * How the client's subscriptions and tables are doing.
+ * How the client's subscriptions, tables and holds are doing.
  *
  * - `idle`: there is none.
  * - `connecting`: one of them waits for a broker.

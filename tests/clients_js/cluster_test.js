@@ -33,14 +33,14 @@ test("a cluster whose leader dies", async (t) => {
       while (!isOver) await weir.publish(topic, published++);
     };
     const publishers = ["load/a", "load/b", "load/c"].map(publisher);
-    const heard = [];
+    const [heard, heardByHttp] = [[], []];
     const notices = [];
     const control = new AbortController();
-    const listen = async () => {
+    const listen = async (client, events) => {
       const options = {from: "earliest", signal: control.signal, onNotice: ({kind}) => notices.push(kind)};
-      for await (const event of weir.subscribe("load/**", options)) heard.push(event);
+      for await (const event of client.subscribe("load/**", options)) events.push(event);
     };
-    const listening = listen();
+    const listening = Promise.all([listen(weir, heard), listen(cluster.connect({transport: "http"}), heardByHttp)]);
 
     await waitUntil(() => heard.length > 50, "50 events before");
     await cluster.killLeader();
@@ -48,11 +48,13 @@ test("a cluster whose leader dies", async (t) => {
     await waitUntil(() => heard.length > before + 50, "50 events after");
     isOver = true;
     await Promise.all(publishers);
-    await waitUntil(() => heard.length >= published, () => `${published} events, heard ${heard.length}`);
+    const fewest = () => Math.min(heard.length, heardByHttp.length);
+    await waitUntil(() => fewest() >= published, () => `${published} events, heard ${fewest()}`);
     control.abort();
     await listening;
 
     assert.deepEqual(inOrder(heard.map(({data}) => data)), numbersTo(published));
+    assert.deepEqual(heardByHttp, heard);
     const positions = heard.map(({position}) => position);
     assert.deepEqual(positions, inOrder(positions));
     assert.equal((await all(weir, "load/**")).length, published);

@@ -5,12 +5,13 @@ import {createServer} from "node:http";
 /**
  * `answer(response, asked, count)` gets every request but those for the members of the cluster; `count` begins at 1.
  * Returns its `address`; `asked`, the requests so far; `members`, the addresses that it names as the cluster's; `heard`,
- * how often it did; and `most`, how many connections there were at the same time.
+ * how often it did; `upgrades`, how many WebSockets it has refused; and `most`, how many connections there were at the
+ * same time.
  */
 export async function startServer(t, answer, create = createServer) {
   const asked = [];
   const connections = new Set();
-  const faulty = {address: "", asked, members: [], most: 0, heard: 0};
+  const faulty = {address: "", asked, members: [], most: 0, heard: 0, upgrades: 0};
   const server = create(async (request, response) => {
     const {pathname: path, searchParams: query} = new URL(request.url, "http://faulty");
     const {method, headers} = request;
@@ -20,6 +21,11 @@ export async function startServer(t, answer, create = createServer) {
       faulty.heard++;
       response.setHeader("Content-Type", "application/json");
       response.end(JSON.stringify({leader: "n0", members: faulty.members.map((http, n) => ({node: `n${n}`, http}))}));
+      return;
+    }
+    if (path === "/v1/ws") {
+      faulty.upgrades++;
+      response.writeHead(400).end();
       return;
     }
     asked.push({method, path, query, headers, body, at: performance.now()});

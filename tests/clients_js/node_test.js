@@ -9,8 +9,8 @@ import {test} from "node:test";
 import {promisify} from "node:util";
 
 import {connect} from "../../clients/js/weir.js";
-import {kBoundMs, temporaryFolder, waitUntil} from "./cluster.js";
-import {lose, startServer, store} from "./faulty_server.js";
+import {kBoundMs, startCluster, temporaryFolder, waitUntil} from "./cluster.js";
+import {eventAt, lose, startServer, store, stream} from "./faulty_server.js";
 
 const run = promisify(execFile);
 const kClient = new URL("../../clients/js/weir.js", import.meta.url);
@@ -82,9 +82,38 @@ test("a server's certificate must be from a CA that the program trusts", async (
   assert.equal(await publishInChild(url, {before}), "stored");
 });
 
+test("subscriptions share a WebSocket, which keeps the process alive only as long as they last", async (t) => {
+  const cluster = await startCluster(t, {nodes: 1});
+  const weir = cluster.connect();
+  const script = `import {subscribe} from "node:diagnostics_channel";
+      import {connect} from "${kClient}";
+      const paths = [];
+      subscribe("http.client.request.start", ({request}) => paths.push(request.path.split("?")[0]));
+      const weir = connect({servers: "${cluster.servers}", deadline: ${kBoundMs}});
+      const all = Array.from({length: 10}, () => weir.subscribe("a"));
+      await Promise.all(all.map((events) => events.subscribed()));
+      console.log("subscribed");
+      const seen = await Promise.all(all.map((events) => Array.fromAsync(events, ({data}) => data)));
+      console.log(seen.join(""), paths.filter((path) => path === "/v1/ws").length);`;
+  const running = run("node", ["--input-type=module", "--eval", script], {timeout: kBoundMs});
+  await Promise.race([running, new Promise((resolve) => running.child.stdout.once("data", resolve))]);
+  await weir.publish("a", 7, {last: true});
+  assert.equal((await running).stdout, "subscribed\n7777777777 1\n");
+});
+
+test("subscriptions use HTTP if the upgrade is refused", async (t) => {
+  const server = await startServer(t, (response) => stream(response)({...eventAt(1), last: true}));
+  const seen = await Array.fromAsync(connect({servers: server.address}).subscribe("a"), ({data}) => data);
+  assert.deepEqual([seen, server.upgrades, server.asked.map(({path}) => path)], [[1], 1, ["/v1/events"]]);
+});
+
 test("a global fetch() that was replaced gets the requests", async (t) => {
-  const server = await startServer(t, store);
+  const server = await startServer(t, (response, asked) =>
+    (asked.method === "POST" ? store(response, asked) : stream(response)(eventAt(1))));
   const {mock} = t.mock.method(globalThis, "fetch");
-  await connect({servers: server.address}).publish("a", 1);
-  assert.deepEqual(mock.calls.map(({arguments: [url]}) => new URL(url).pathname), ["/v1/cluster", "/v1/events/a"]);
+  const weir = connect({servers: server.address});
+  await weir.publish("a", 1);
+  await weir.subscribe("a").next().finally(() => weir.close());
+  const paths = mock.calls.map(({arguments: [url]}) => new URL(url).pathname);
+  assert.deepEqual([paths, server.upgrades], [["/v1/cluster", "/v1/events/a", "/v1/events"], 0]);
 });

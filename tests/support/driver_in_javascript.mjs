@@ -1,12 +1,12 @@
 // Lets client_behaviour_test.py use the JavaScript client. driver_in_python.py lists the commands. With the
-// argument `other`, calls go through fetch() and subscriptions over a WebSocket.
+// argument `other`, calls and subscriptions go through fetch().
 
 import {readFile} from "node:fs/promises";
 import {createInterface} from "node:readline";
 
 import {WeirError, connect} from "../../clients/js/weir.js";
 
-const kTransports = process.argv[2] === "other" ? {fetch, transport: "websocket"} : {};
+const kOwnFetch = process.argv[2] === "other" ? fetch : undefined;
 
 function dataOf({text, bytes, json, unfit, times = 1}) {
   if (unfit) return {order: {tags: [0, {set: new Set([1]), nan: NaN}[unfit]]}};
@@ -48,8 +48,8 @@ let subscription;
 let callbacks;
 
 const commands = {
-  connect({server, group: name = "g", timeout_ms: deadline, token, token_file: tokenFile, ...renewal}) {
-    const {token_callback: file, token_retry_ms: tokenRetry, failing_calls: failing = 0} = renewal;
+  connect({server, group: name = "g", timeout_ms: deadline, token, token_file: tokenFile, ...more}) {
+    const {token_callback: file, token_retry_ms: tokenRetry, failing_calls: failing = 0, http_only: isHttpOnly} = more;
     subscription?.control.abort();
     watched?.table.close();
     timeout = deadline;
@@ -58,7 +58,8 @@ const commands = {
       if (++callbacks <= failing) throw new Error("the login service is down");
       return readFile(file, "utf8");
     };
-    weir = connect({servers: server, deadline, tokenFile, token: file ? callback : token, tokenRetry, ...kTransports});
+    const transports = {fetch: kOwnFetch, transport: isHttpOnly ? "http" : "auto"};
+    weir = connect({servers: server, deadline, tokenFile, token: file ? callback : token, tokenRetry, ...transports});
     [group, claims] = [weir.group(name), []];
   },
 

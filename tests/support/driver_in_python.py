@@ -4,7 +4,8 @@ driver_in_cpp.cpp do the same. Each line of the input is a command in JSON, with
 a line with its result, or with `error`, `status`, `reason` and `detail`.
 
     connect           server, timeout_ms, and token, token_file or token_callback (a file that a callback reads)
-                      with token_retry_ms, and `failing_calls`: how many of its first calls throw
+                      with token_retry_ms, and `failing_calls`: how many of its first calls throw. With
+                      `http_only`, the server is one that knows no WebSocket.
     callbacks         -> count, how often the token callback was called
     close             closes the client
     publish           an event -> id, duplicate

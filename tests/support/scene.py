@@ -226,7 +226,7 @@ class Scene:
     def connect(self, server=None, timeout_ms=BOUND_S * 1000, **token):
         """Replaces the client. Without other instructions, it talks to the broker as an admin."""
         options = {"timeout_ms": int(timeout_ms * TIME_FACTOR), **(token or {"token": self.broker.client.token})}
-        return self.command("connect", server=server or self.broker.http_address, **options)
+        return self.command("connect", server=server or self.broker.http_address, http_only=bool(server), **options)
 
     def proxy(self, faults=(), always=None, path="", also=(), **options):
         """Replaces the client by one that talks to a Proxy, and `also` knows these servers."""
