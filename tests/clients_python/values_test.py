@@ -5,18 +5,21 @@ import asyncio
 import dataclasses
 import enum
 import json
+import os
 import random
 import types
 import unittest
 import uuid
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
+from unittest import mock
 
 import started  # noqa: F401  (it adds the folders of the next three)
 import weir
 import weir.aio
 from cluster import Cluster, wait_until
-from weir.values import to_json
+from weir.event_ids import new_id
+from weir.values import from_json, to_json
 
 ID = uuid.UUID("0190c0de-0000-7000-8000-000000000001")
 MIB = 1024 * 1024
@@ -100,6 +103,30 @@ class Json(unittest.TestCase):
             with self.assertRaises(kind) as caught:
                 to_json(value)
             self.assertEqual(str(caught.exception)[: len(start)], start)
+
+
+class Shortcuts(unittest.TestCase):
+    def test_generated_ids_are_distinct_uuids_that_share_their_system_calls(self):
+        with mock.patch("os.urandom", wraps=os.urandom) as urandom:
+            ids = [new_id() for _ in range(2000)]
+        self.assertEqual({(str(uuid.UUID(one)) == one, uuid.UUID(one).version) for one in ids}, {(True, 7)})
+        self.assertEqual(len({one[14:] for one in ids}), len(ids))
+        self.assertLess(urandom.call_count, 10)
+
+    def test_json_is_read_as_the_json_module_reads_it(self):
+        for raw in (b'{"a":[1]}', b' "a"\n', '"ü"'.encode(), b"\xef\xbb\xbf1", "[1]".encode("utf-16-le")):
+            self.assertEqual(from_json(raw), json.loads(raw))
+        for raw in (b"", b"1 2", b"{}x", b'"\xff"'):
+            self.assertRaises(ValueError, from_json, raw)
+
+    def test_what_is_read_has_every_field_of_its_class(self):
+        place = {"topic": "a", "offset": 0, "position": 1, "cursor": "e.1", "id": "x"}
+        time = datetime(2026, 12, 19, tzinfo=UTC)
+        line = {**place, "time": time.isoformat(), "data_base64": "/w==", "duplicate": False}
+        self.assertEqual(vars(weir.Event.from_json(line)), vars(weir.Event(**place, time=time, raw=b"\xff")))
+        self.assertEqual(
+            vars(weir.Published.from_json(line)), vars(weir.Published(**place, time=time, duplicate=False))
+        )
 
 
 class Stored(unittest.TestCase):

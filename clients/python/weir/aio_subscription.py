@@ -28,7 +28,7 @@ class Subscription:
         return self
 
     async def __anext__(self) -> Event:
-        event = await self._reader.next_event()
+        event = self._reader.arrived_event() or await self._reader.next_event()
         if event is None:
             raise StopAsyncIteration
         return event

@@ -29,7 +29,7 @@ class Subscription:
         return self
 
     def __next__(self) -> Event:
-        event = complete(self._reader.next_event())
+        event = self._reader.arrived_event() or complete(self._reader.next_event())
         if event is None:
             raise StopIteration
         return event

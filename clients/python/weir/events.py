@@ -1,14 +1,16 @@
 """What is published and what is read, as values."""
 
 import base64
-import json
+from binascii import a2b_base64
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import MISSING, dataclass, field, fields
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, TypeVar
 
 from weir.traces import trace_of
-from weir.values import Delay, Key, Moment, Name, key_of, timedelta_of
+from weir.values import Delay, Key, Moment, Name, from_json, key_of, timedelta_of
+
+T = TypeVar("T")
 
 JSON = "application/json"
 TEXT = "text/plain"
@@ -16,6 +18,13 @@ BYTES = "application/octet-stream"
 
 #: A header as Kafka's clients have them: a name, and a value or None.
 RawHeader = tuple[bytes, bytes | None]
+
+
+def filled(kind: type[T], values: dict[str, Any]) -> T:
+    """Makes a frozen dataclass from all its fields. Its __init__ would take a slow detour for each."""
+    made = object.__new__(kind)
+    object.__setattr__(made, "__dict__", values)
+    return made
 
 
 def media_type(content_type: str) -> str:
@@ -86,17 +95,18 @@ class Published:
         if "state" in result and result["state"] == "scheduled":
             deliver_at = datetime.fromisoformat(result["deliver_at"])
             return cls(result["topic"], None, None, None, result["id"], None, result["duplicate"], deliver_at)
-        time = result["time"] and datetime.fromisoformat(result["time"])
-        return cls(
-            result["topic"],
-            result["offset"],
-            result["position"],
-            result["cursor"],
-            result["id"],
-            time,
-            result["duplicate"],
-            partition=result.get("partition", 0),
-        )
+        values = {
+            "topic": result["topic"],
+            "offset": result["offset"],
+            "position": result["position"],
+            "cursor": result["cursor"],
+            "id": result["id"],
+            "time": result["time"] and datetime.fromisoformat(result["time"]),
+            "duplicate": result["duplicate"],
+            "deliver_at": None,
+            "partition": result.get("partition", 0),
+        }
+        return filled(cls, values)
 
 
 @dataclass(frozen=True)
@@ -170,8 +180,8 @@ class Event:
         )
 
     def _decode(self) -> Any:
-        if is_json(self.content_type):
-            return json.loads(self.raw)
+        if self.content_type == JSON or is_json(self.content_type):
+            return from_json(self.raw)
         if media_type(self.content_type).startswith("text/"):
             try:
                 return self.raw.decode(charset(self.content_type))
@@ -182,28 +192,34 @@ class Event:
     @classmethod
     def from_json(cls, line: Mapping[str, Any]) -> "Event":
         """Reads an event that was asked for with data=base64."""
-        names = ("content_type", "source", "key", "headers", "tombstone", "partition", "last")
-        optional = {name: line[name] for name in names if name in line}
+        values = {
+            **EVENT_DEFAULTS,
+            "topic": line["topic"],
+            "offset": line["offset"],
+            "position": line["position"],
+            "cursor": line.get("cursor", ""),
+            "id": line["id"],
+            "time": datetime.fromisoformat(line["time"]),
+            "raw": a2b_base64(line["data_base64"]),
+            "headers": {},
+        }
+        for name in ("content_type", "source", "key", "headers", "tombstone", "partition", "last"):
+            if name in line:
+                values[name] = line[name]
         if ttl := line.get("ttl"):
-            optional["ttl"] = timedelta_of(ttl)
+            values["ttl"] = timedelta_of(ttl)
         if batch := line.get("batch"):
-            optional["batch"] = BatchPart(batch["id"], batch["index"], batch["size"])
+            values["batch"] = BatchPart(batch["id"], batch["index"], batch["size"])
         if created := line.get("created"):
-            optional["created"] = datetime.fromisoformat(created) if "T" in created else int(created)
+            values["created"] = datetime.fromisoformat(created) if "T" in created else int(created)
         if "key_base64" in line:
-            optional["key_bytes"] = base64.b64decode(line["key_base64"])
+            values["key_bytes"] = base64.b64decode(line["key_base64"])
         if raw := line.get("raw_headers"):
-            optional["raw_headers"] = [(bytes_in(one, "name") or b"", bytes_in(one, "value")) for one in raw]
-        return cls(
-            topic=line["topic"],
-            offset=line["offset"],
-            position=line["position"],
-            cursor=line.get("cursor", ""),
-            id=line["id"],
-            time=datetime.fromisoformat(line["time"]),
-            raw=base64.b64decode(line["data_base64"]),
-            **optional,
-        )
+            values["raw_headers"] = [(bytes_in(one, "name") or b"", bytes_in(one, "value")) for one in raw]
+        return filled(cls, values)
+
+
+EVENT_DEFAULTS = {one.name: None if one.default is MISSING else one.default for one in fields(Event)}
 
 
 def bytes_in(header: Mapping[str, Any], name: str) -> bytes | None:

@@ -3,14 +3,15 @@
 import base64
 import copy
 import json
-import uuid
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from json.encoder import encode_basestring_ascii as ascii_text
 from typing import Any
 
 from weir.arguments import Parameters
 from weir.errors import WeirError
+from weir.event_ids import new_id
 from weir.events import BYTES, JSON, TEXT, OutgoingEvent, charset, is_json, media_type
 from weir.traces import with_active_trace
 from weir.values import delay_text, moment_text, name_text, quoted, text_bytes, to_json
@@ -54,20 +55,20 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
     payload, content_type = (b"", "") if event.tombstone else encode(event.data, event.content_type)
     if len(payload) > EVENT_BYTES_MAX:
         raise too_large(f"the payload has {len(payload)} bytes, and an event holds at most {EVENT_BYTES_MAX}")
-    event_id = str(uuid.uuid4()) if event.id is None else name_text(event.id, "id")
+    event_id = new_id() if event.id is None else name_text(event.id, "id")
     if not event_id:
         raise ValueError("id is empty; leave it out to have one generated")
-    head = f'"topic":{ascii_json(topic)},"id":{ascii_json(event_id)}'
+    head = f'"topic":{ascii_text(topic)},"id":{ascii_text(event_id)}'
     for name, value in (("source", event.source), ("key", event.key)):
         if value is not None and (text := name_text(value, name)):
-            head += f',"{name}":{ascii_json(text)}'
+            head += f',"{name}":{ascii_text(text)}'
     if headers := headers_of(event):
         head += f',"headers":{ascii_json(headers)}'
     head += schedule_member(event) + mark_members(event) + record_members(event)
     key = event.key_bytes or event.key
     if event.tombstone:
         return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), key)
-    head += f',"content_type":{ascii_json(content_type)}'
+    head += f',"content_type":{ascii_text(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
     return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), key)
@@ -144,6 +145,8 @@ def payload_member(payload: bytes, content_type: str) -> bytes:
 
 class Outgoing:
     """The events of one atomic request, within the limits of a batch."""
+
+    __slots__ = ("events", "size", "encoded_size", "expect", "closes")
 
     def __init__(self) -> None:
         self.events: list[Encoded] = []

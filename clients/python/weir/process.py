@@ -35,9 +35,10 @@ class Owner:
 
     def take(self) -> None:
         """Makes this process the owner. Raises if there is another one."""
-        if self.is_other:
+        process = this_process()
+        if self._process not in (None, process):
             raise WeirError("forked", f"this {self._what} belongs to the parent process; make a new one after fork()")
-        self._process = this_process()
+        self._process = process
 
 
 class PerProcess(Generic[T]):

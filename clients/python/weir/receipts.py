@@ -13,6 +13,7 @@ from weir.process import this_process
 
 class Receipt(Future[Published]):
     on_read: Callable[["Receipt"], None] | None = None
+    _is_started = False
 
     def result(self, timeout: float | None = None) -> Published:
         try:
@@ -27,7 +28,8 @@ class Receipt(Future[Published]):
 
     def start(self) -> bool:
         """Ends the time in which it can be cancelled. Returns False if it was."""
-        return self.running() or self.set_running_or_notify_cancel()
+        self._is_started = self._is_started or self.set_running_or_notify_cancel()
+        return self._is_started
 
     def _note_read(self) -> None:
         if (on_read := self.on_read) and self.done():

@@ -1,7 +1,6 @@
 """Reads a topic or a pattern, without end or up to one, across the death of servers."""
 
 import dataclasses
-import json
 import random
 from collections import deque
 from collections.abc import Sequence
@@ -18,7 +17,7 @@ from weir.session import Session
 from weir.stream_end import Until
 from weir.transport import NoAnswer, Request, Response
 from weir.tries import Tries
-from weir.values import Start, start_text
+from weir.values import Start, from_json, start_text
 
 # A broker sends at least an empty line every 15 s. A connection that is silent for longer than two of them is dead.
 SILENCE_S = 40.0
@@ -94,6 +93,15 @@ class Reader:
             raise notice
         self.cursor = getattr(notice, "cursor", "") or self.cursor
         return notice
+
+    def arrived_event(self) -> Event | None:
+        """Returns what next_event() would, if that is an event which has arrived. It saves the coroutines."""
+        if not self._ready or self._closed or self._has_removals or not isinstance(event := self._ready[0], Event):
+            return None
+        self._owner.take()
+        self._ready.popleft()
+        self.cursor = event.cursor or self.cursor
+        return event
 
     async def next_event(self) -> Event | None:
         """Returns the next event and raises GapError if some are missing before it."""
@@ -213,7 +221,7 @@ class Reader:
 
     def _take(self, line: bytes) -> None:
         try:
-            message = json.loads(line)
+            message = from_json(line)
             control = message.get("control")
             if control is None:
                 self._take_event(Event.from_json(message))

@@ -28,6 +28,7 @@ DURATION = re.compile(r"(\d+)(ms|s|m|h|d)")
 quoted = json.JSONEncoder(ensure_ascii=False).encode
 # Several times as fast as json_text(), with the same result for the values that it takes.
 plain_json = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode
+leading_json = json.JSONDecoder().raw_decode
 # A key that may not have been a string. plain_json() does not notice if another key has the same text.
 CONVERTED_KEY = re.compile(r'"(?:[-0-9][-+.e0-9]*|true|false|null)":')
 
@@ -55,6 +56,18 @@ def to_json(data: Any) -> bytes:
         raise unfit.kind(f"data{''.join(reversed(unfit.steps))} {unfit}") from None
     except RecursionError:
         raise ValueError("data is nested too deeply") from None
+
+
+def from_json(raw: bytes) -> Any:
+    """As json.loads(), which spends more time on guessing the encoding and on blanks than on a small value."""
+    try:
+        text = raw.decode()
+        value, end = leading_json(text)
+        if end == len(text):
+            return value
+    except ValueError:
+        pass
+    return json.loads(raw)
 
 
 def json_text(value: Any, parents: set[int]) -> str:
