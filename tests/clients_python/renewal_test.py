@@ -3,6 +3,7 @@
 
 import asyncio
 import base64
+import contextvars
 import json
 import math
 import threading
@@ -21,6 +22,7 @@ from publishers import BOUND_S
 from weir.renewal import life_of
 
 HOUR_S = 3600
+USER = contextvars.ContextVar("user")
 
 
 def jwt(name, **claims):
@@ -87,6 +89,12 @@ class Threads(WithServer, unittest.TestCase):
             self.now, self.callback.side_effect = self.now + HOUR_S - 30, result
             self.assertEqual(([self.get(), self.get()], self.callback.call_count), ([200, 200], 2))
 
+    def test_the_token_of_the_current_user_does_not_become_that_of_all(self):
+        self.connect(lambda: USER.get(), token_retry=0)
+        self.addCleanup(USER.reset, USER.set("ann"))
+        self.assertRaises(LookupError, self.get)
+        self.assertEqual(self.server.calls, [])
+
     def test_a_callback_that_raises_is_retried(self):
         self.rejected = {"a"}
         self.connect([OSError("restarting"), "a", OSError("restarting"), "b"])
@@ -144,6 +152,13 @@ class Tasks(WithServer, unittest.IsolatedAsyncioTestCase):
 
     async def get(self, **options):
         return (await self.client.request("GET", "/v1/topics", **options)).status
+
+    async def test_the_token_of_the_current_user_does_not_become_that_of_all(self):
+        USER.set("ann")
+        async with weir.aio.Client(self.server.address, token=USER.get, token_retry=0, timeout=BOUND_S) as client:
+            with self.assertRaises(LookupError):
+                await client.publish("a", 1)
+        self.assertEqual(self.server.calls, [])
 
     async def test_a_renewal_outlives_the_caller_that_began_it(self):
         with self.assertRaisesRegex(weir.WeirError, "^unreachable: .*token callback"):

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import contextvars
 import os
 import socket
 import time
@@ -187,7 +188,7 @@ class AsyncTransport:
         await asyncio.shield(self._task(work, "weir-claims"))
 
     def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
-        task = self._task(work, "weir-token")
+        task = contextvars.Context().run(self._task, work, "weir-token")
         bound = asyncio.get_running_loop().call_later(bound_s, task.cancel)
         task.add_done_callback(lambda _: bound.cancel())
         task.add_done_callback(lambda _: ended())

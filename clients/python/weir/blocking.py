@@ -4,6 +4,7 @@ It waits for no lock that the calling thread may hold, because a signal handler 
 """
 
 import contextlib
+import contextvars
 import encodings.idna  # noqa: F401  (else the first connection imports it, with a lock that a fork could copy)
 import http.client
 import os
@@ -195,7 +196,7 @@ class BlockingTransport:
 
     def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
         try:
-            complete(work)
+            contextvars.Context().run(complete, work)
         finally:
             ended()
 

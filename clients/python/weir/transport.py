@@ -123,7 +123,7 @@ class Transport(Protocol):
 
     def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
         """Runs `work`, and then `ended` in any case. A thread does that at once. Asyncio does it in a task, which is
-        cancelled after `bound_s`."""
+        cancelled after `bound_s`. The work serves all callers, so it sees the context variables of none."""
 
     def caller(self) -> object:
         """Returns the current thread or task."""
