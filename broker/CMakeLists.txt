@@ -11,9 +11,10 @@ file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS core/*.cpp)
 add_library(weir_core STATIC ${core_sources})
 weir_compile_in_groups(weir_core)
 weir_use_headers(core weir_core)
-find_library(WEIR_UTF8PROC utf8proc REQUIRED)
-mark_as_advanced(WEIR_UTF8PROC)
-target_link_libraries(weir_core PUBLIC weir_raft weir_wire weir_storage PRIVATE weir_values ${WEIR_UTF8PROC})
+# Statically where there is an archive: the shared library has another name in each release of Debian.
+find_library(WEIR_UTF8PROC_LIBRARY NAMES libutf8proc.a utf8proc NAMES_PER_DIR REQUIRED)
+mark_as_advanced(WEIR_UTF8PROC_LIBRARY)
+target_link_libraries(weir_core PUBLIC weir_raft weir_wire weir_storage PRIVATE weir_values ${WEIR_UTF8PROC_LIBRARY})
 
 # The shell gives the core its threads, files and sockets, and serves HTTP.
 file(GLOB_RECURSE broker_sources CONFIGURE_DEPENDS *.cpp)

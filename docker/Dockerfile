@@ -39,7 +39,6 @@ RUN apt-get update \
       libsnappy1v5 \
       libssl3 \
       libstdc++6 \
-      libutf8proc2 \
       libzstd1 \
       openssl \
       zlib1g \

@@ -40,7 +40,13 @@ add_custom_command(
           ${CMAKE_CURRENT_SOURCE_DIR}/make_texts.py $<TARGET_FILE:weir> ${texts}
   DEPENDS weir ${scripts}
   VERBATIM)
-add_custom_target(weir_texts ALL DEPENDS ${texts}/weir.toml)
+# The manual is copied each time, as its links decide which files it has.
+add_custom_target(
+  weir_texts ALL
+  COMMAND $<TARGET_FILE:Python3::Interpreter> ${CMAKE_CURRENT_SOURCE_DIR}/manual_copy.py ${PROJECT_SOURCE_DIR}
+          ${CMAKE_CURRENT_BINARY_DIR}/manual
+  DEPENDS ${texts}/weir.toml
+  VERBATIM)
 install(FILES ${texts}/weir.1.gz DESTINATION share/man/man1 COMPONENT broker)
 install(FILES ${texts}/weir.toml.5.gz DESTINATION share/man/man5 COMPONENT broker)
 install(FILES ${texts}/weir.bash DESTINATION share/bash-completion/completions RENAME weir COMPONENT broker)
@@ -48,9 +54,7 @@ install(FILES ${texts}/weir.bash DESTINATION share/bash-completion/completions R
 install(FILES ${texts}/weir.toml DESTINATION share/weir COMPONENT broker)
 install(PROGRAMS prepare.sh DESTINATION share/weir COMPONENT broker)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/weir RENAME copyright COMPONENT broker)
-install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/weir COMPONENT broker)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/weir COMPONENT broker FILES_MATCHING PATTERN "*.md"
-        PATTERN images EXCLUDE PATTERN examples EXCLUDE)
+install(DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/manual/ DESTINATION share/doc/weir COMPONENT broker)
 install(CODE "set(source \"${CMAKE_CURRENT_SOURCE_DIR}\")" COMPONENT broker)
 install(SCRIPT install_service.cmake COMPONENT broker)
 

@@ -2,13 +2,13 @@
 # Debian package and the image keep the system's libraries, which get security updates without a new weir.
 
 # Debian's -dev packages and their static archives. One that needs another comes before it.
-set(static_packages libjemalloc-dev liblmdb-dev liblz4-dev libpugixml-dev libssl-dev libsnappy-dev libutf8proc-dev
-                    libzstd-dev zlib1g-dev)
+set(static_packages libjemalloc-dev liblmdb-dev liblz4-dev libpugixml-dev libssl-dev libsnappy-dev libzstd-dev
+                    zlib1g-dev)
 set(static_archives libjemalloc_pic.a liblmdb.a liblz4.a libpugixml.a libssl.a libcrypto.a libsnappy.a libutf8proc.a
                     libzstd.a libz.a)
 # What every binary of weir contains.
 set(compiled_in_packages libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libcli11-dev libflatbuffers-dev
-                         libfmt-dev libspdlog-dev libstdc++6 libtomlplusplus-dev libxxhash-dev)
+                         libfmt-dev libspdlog-dev libstdc++6 libtomlplusplus-dev libutf8proc-dev libxxhash-dev)
 
 # Adds weir's own libraries that `target` links, directly or not, to the list `own_libraries`.
 function(find_own_libraries target)

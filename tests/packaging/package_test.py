@@ -81,8 +81,25 @@ class Package(unittest.TestCase):
         self.assertIn("libssl3", depends)
         self.assertIn("ca-certificates", depends)
         self.assertNotIn("-dev", depends)
-        self.assertNotRegex(depends, "boost|fmt|spdlog|simdjson", "their names differ in each release of Debian")
+        self.assertNotRegex(
+            depends, "boost|fmt|spdlog|simdjson|utf8proc", "their names differ in each release of Debian"
+        )
         self.assertNotRegex(depends, "libstdc|libgcc", "Debian's are older than the compiler")
+
+    def test_the_links_of_the_manual_lead_to_installed_files(self):
+        run("dpkg-deb", "--extract", self.broker, self.folder / "read")
+        manual = self.folder / "read/usr/share/doc/weir"
+        links = [
+            page.parent / path
+            for page in manual.rglob("*.md")
+            for path in re.findall(
+                r"\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)", re.sub(r"(?s)```.*?```|`[^`\n]*`", "", page.read_text())
+            )
+        ]
+        self.assertGreater(len(links), 500)
+        self.assertEqual([link for link in links if not link.is_file()], [])
+        for name in ("CHANGELOG.md", "operating.md", "guides/push.md", "source/clients/js/README.md"):
+            self.assertTrue((manual / name).is_file(), name)
 
     def test_the_binary_is_hardened(self):
         run("dpkg-deb", "--extract", self.broker, self.folder / "hardened")

@@ -47,7 +47,7 @@ if(NOT WEIR_SANITIZE)
   target_compile_options(weir_mutable_core PRIVATE -fsanitize-coverage=trace-pc)
   # Before the root: whoever includes a header of the core gets the woven one.
   target_include_directories(weir_mutable_core BEFORE PUBLIC ${woven})
-  target_link_libraries(weir_mutable_core PUBLIC weir_wire weir_storage weir_values ${WEIR_UTF8PROC})
+  target_link_libraries(weir_mutable_core PUBLIC weir_wire weir_storage weir_values ${WEIR_UTF8PROC_LIBRARY})
   # As for tests: compiling it takes longer than the few mistakes of a test run.
   target_compile_options(weir_mutable_core PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1> $<$<CONFIG:RelWithDebInfo>:-g0>)
 
