@@ -10,6 +10,9 @@ target_link_libraries(weir_client PUBLIC weir_options weir_values
 # weir::client, for programs of others (packaging/README.md): one library that holds all it needs of weir. It asks for no
 # warnings and no headers of Boost. Those of weir come after the program's own, so that no name of theirs is hidden.
 set(client_parts weir_client weir_values weir_tls weir_asio weir_client_codec weir_check)
+# A shared library may contain it. The broker has these objects too, so calls among them are still inlined.
+set_target_properties(${client_parts} PROPERTIES POSITION_INDEPENDENT_CODE ON)
+set_property(TARGET ${client_parts} APPEND PROPERTY COMPILE_OPTIONS -fno-semantic-interposition)
 set(client_objects ${client_parts})
 list(TRANSFORM client_objects REPLACE "(.+)" "$<TARGET_OBJECTS:\\1>")
 add_library(weir_client_archive STATIC ${client_objects})
@@ -37,7 +40,8 @@ endif()
 file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.cpp)
 add_library(weir_cli STATIC ${cli_sources})
 weir_compile_in_groups(weir_cli)
-weir_use_headers(boost weir_client weir_cli)
+# Not weir_client: precompiled headers fit no target with -fPIC.
+weir_use_headers(boost weir_cli)
 target_compile_options(weir_cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-g0>)
 # `weir completion` prints this script.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cli/completion.bash)

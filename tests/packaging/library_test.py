@@ -46,6 +46,11 @@ class Library(unittest.TestCase):
         run("c++", "-std=c++23", source, "-o", self.folder / "old_paths", *flags)
         self.assertEqual(self.run_program(self.folder / "old_paths"), OUTPUT)
 
+    def test_a_shared_library_may_contain_it(self):
+        archive = ("-Wl,--whole-archive", self.prefix / "lib/libweir_client.a", "-Wl,--no-whole-archive")
+        run("c++", "-shared", "-Wl,-z,text", *archive, "-o", self.folder / "plugin.so")
+        self.assertIn("weir::", run("nm", "--dynamic", "--defined-only", "--demangle", self.folder / "plugin.so"))
+
     def test_add_subdirectory(self):
         self.check_sources(self.configure("added", f"-DADD_WEIR={ROOT}"), ROOT)
 
