@@ -258,13 +258,14 @@ export class Claim {
     return this.#claims.commit(batchWrite(results, {commit, expect}), next, this.#identity, options);
   }
 
-  /** @param {number} [span] */
-  async renew(span) {
+  /** @param {number} [span] @param {import("./weir.js").CallOptions} [_options] */
+  async renew(span, _options) {
     const options = checkCall("renew", arguments);
     this.expires = (await this.#change("renew", {for: inMs(span ?? kLeaseMs)}, options)).expires;
   }
 
-  async nack() {
+  /** @param {import("./weir.js").NackOptions} [_options] */
+  async nack(_options) {
     const {delay, reason, count = true, ...options} = checkCall("nack", arguments);
     const about = {delay: inMs(delay), reason: reason === undefined ? undefined : reasonOf(reason)};
     await this.#change("nack", {...about, count: count ? undefined : "false"}, options);

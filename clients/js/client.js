@@ -179,8 +179,8 @@ class Client {
     return readPage(this.#requests, topics, checkCall("read", arguments));
   }
 
-  /** @param {string | string[]} topics */
-  subscribe(topics) {
+  /** @param {string | string[]} topics @param {import("./weir.js").SubscribeOptions} [_options] */
+  subscribe(topics, _options) {
     return new Subscription(this.#requests, this.#connection, topics, checkCall("subscribe", arguments)).events();
   }
 

@@ -47,6 +47,7 @@ async function installClone({hasBranch = false} = {}) {
   if (hasBranch) {
     const [line] = /^git -C weir subtree .+/m.exec(kReadme);
     await run("git", line.split(" ").slice(1), {cwd: folder});
+    await npm(.../^npm (config set .+?) +#/m.exec(kReadme)[1].split(" "));
   }
   await npm("install", hasBranch ? url.replace("https://HOST/weir.git", `file://${folder}/weir`) : place);
   return {folder};
@@ -87,6 +88,7 @@ test("a git URL installs what the README shows", async (t) => {
   const {folder} = await installClone({hasBranch: true});
   const {dependencies} = JSON.parse(await readFile(join(folder, "package.json"), "utf8"));
   assert.match(dependencies["weir-client"], /^git\+file:/);
+  assert.match(await readFile(join(folder, ".npmrc"), "utf8"), /^allow-git=root$/m);
   await checkExamples(t, folder);
 });
 
@@ -106,7 +108,7 @@ test("the package", async (t) => {
     await run("tsc", ["--project", kPackage]).catch(({stdout}) => assert.fail(stdout));
     const program = await readFile(new URL("program.ts", import.meta.url), "utf8");
     await writeFile(join(folder, "program.ts"), program);
-    const line = ["--noEmit", "--strict", "--target", "es2022", "--module", "es2022", "--moduleResolution", "node"];
+    const line = ["--noEmit", "--strict", "--target", "es2022", "--module", "node16"];
     await run("tsc", [...line, "program.ts"], {cwd: folder}).catch(({stdout}) => assert.fail(stdout));
   });
 });

@@ -19,7 +19,7 @@ from broker_client import BrokerClient  # noqa: E402
 from cluster import LOOPBACK, Cluster, free_ports, wait_until  # noqa: E402
 from programs import ROOT, start  # noqa: E402
 
-PACKAGES = ("bun@1.5.0", "deno@2.9.10", "workerd@1.20270101.1")
+PACKAGES = ("bun@1.5.0", "deno@2.9.11", "workerd@1.20270101.1")
 INSTALLED = Path(os.environ.get("WEIR_RUNTIMES", ROOT / "build/runtimes")).resolve()
 QUIET = {"DO_NOT_TRACK": "1", "BUN_ENABLE_CRASH_REPORTING": "0", "DENO_NO_UPDATE_CHECK": "1", "no_proxy": "*"}
 # More than the 256 requests that Bun's fetch() has in flight.
