@@ -107,6 +107,8 @@ class Installed(unittest.TestCase):
         modules = {f"weir/{file.name}" for file in (PACKAGE / "weir").iterdir() if file.is_file()}
         self.assertEqual({name for name in zipfile.ZipFile(wheel).namelist() if name.startswith("weir/")}, modules)
         self.assertIn("weir/py.typed", modules)
+        (licence,) = (name for name in zipfile.ZipFile(wheel).namelist() if name.endswith("/LICENSE"))
+        self.assertEqual(zipfile.ZipFile(wheel).read(licence), (ROOT / "LICENSE").read_bytes())
         run(*PIP, "install", "--no-index", "--target", self.folder / "from_wheel", wheel)
         self.check_examples(self.folder / "from_wheel")
 
