@@ -196,7 +196,7 @@ class BlockingTransport:
 
     def start(self, work: Coroutine[Any, Any, None], bound_s: float, ended: Callable[[], object]) -> None:
         try:
-            contextvars.Context().run(complete, work)
+            contextvars.Context().run(lambda: complete(work))
         finally:
             ended()
 

@@ -27,6 +27,11 @@ def filled(kind: type[T], values: dict[str, Any]) -> T:
     return made
 
 
+def defaults_of(kind: type[Any]) -> dict[str, Any]:
+    """For filled(): all fields of a dataclass, with None for those that have no constant default."""
+    return {one.name: None if one.default is MISSING else one.default for one in fields(kind)}
+
+
 def media_type(content_type: str) -> str:
     return content_type.split(";", 1)[0].strip().lower()
 
@@ -219,7 +224,7 @@ class Event:
         return filled(cls, values)
 
 
-EVENT_DEFAULTS = {one.name: None if one.default is MISSING else one.default for one in fields(Event)}
+EVENT_DEFAULTS = defaults_of(Event)
 
 
 def bytes_in(header: Mapping[str, Any], name: str) -> bytes | None:

@@ -6,7 +6,6 @@ import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from json.encoder import encode_basestring_ascii as ascii_text
 from typing import Any
 
 from weir.arguments import Parameters
@@ -58,17 +57,17 @@ def encode_event(topic: str, event: OutgoingEvent) -> Encoded:
     event_id = new_id() if event.id is None else name_text(event.id, "id")
     if not event_id:
         raise ValueError("id is empty; leave it out to have one generated")
-    head = f'"topic":{ascii_text(topic)},"id":{ascii_text(event_id)}'
+    head = f'"topic":{ascii_json(topic)},"id":{ascii_json(event_id)}'
     for name, value in (("source", event.source), ("key", event.key)):
         if value is not None and (text := name_text(value, name)):
-            head += f',"{name}":{ascii_text(text)}'
+            head += f',"{name}":{ascii_json(text)}'
     if headers := headers_of(event):
         head += f',"headers":{ascii_json(headers)}'
     head += schedule_member(event) + mark_members(event) + record_members(event)
     key = event.key_bytes or event.key
     if event.tombstone:
         return Encoded(topic, event_id, event.id is None, 0, b'{%b,"tombstone":true}' % head.encode(), key)
-    head += f',"content_type":{ascii_text(content_type)}'
+    head += f',"content_type":{ascii_json(content_type)}'
     is_own_json = not isinstance(event.data, (str, bytes, bytearray, memoryview))
     data = b'"data":' + payload if is_own_json else payload_member(payload, content_type)
     return Encoded(topic, event_id, event.id is None, len(payload), b"{%b,%b}" % (head.encode(), data), key)

@@ -14,7 +14,7 @@ from typing import Any
 from weir.arguments import checked
 from weir.blocking import complete, start_daemon
 from weir.errors import WeirError, closed
-from weir.events import OutgoingEvent, Published, tombstone_of
+from weir.events import OutgoingEvent, Published, defaults_of, filled, tombstone_of
 from weir.leases import LOG
 from weir.outgoing import Outgoing
 from weir.process import PerProcess
@@ -30,6 +30,7 @@ QUEUE_BYTES = 32 * 1024 * 1024
 CALL_BYTES = 2048
 # The sender's thread and connection end after so long without work, so a producer that is dropped leaves nothing.
 IDLE_S = 5.0
+OUTGOING_DEFAULTS = defaults_of(OutgoingEvent)
 
 
 class Producer:
@@ -103,9 +104,21 @@ class Producer:
             TypeError, ValueError: A value cannot be stored as it is. The message has its path.
             WeirError: The event is too large, or the producer is closed.
         """
-        event = OutgoingEvent(
-            data, id, source, key, headers, content_type, delay, deliver_at, replace=replace, ttl=ttl, last=last
-        )
+        values = {
+            **OUTGOING_DEFAULTS,
+            "data": data,
+            "id": id,
+            "source": source,
+            "key": key,
+            "headers": headers,
+            "content_type": content_type,
+            "delay": delay,
+            "deliver_at": deliver_at,
+            "replace": replace,
+            "ttl": ttl,
+            "last": last,
+        }
+        event = filled(OutgoingEvent, values)
         return self._sender.get().publish(Outgoing.one(topic, event, expect, partition))
 
     @checked
