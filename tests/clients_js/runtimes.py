@@ -33,10 +33,12 @@ WORKER = """import {connect} from "./weir.js";
 import {exercise, giveUp} from "./in_any_runtime.js";
 const shared = connect({servers: "%(broker)s"});
 const hopeless = connect({servers: "%(silent)s", deadline: 500});
+const signedIn = connect({servers: "%(broker)s", token: () => scheduler.wait(5).then(() => "")});
 const routes = {
   exercise: () => exercise("%(broker)s", "workerd", 3),
   hopeless: () => giveUp(hopeless),
   publish: (n) => Promise.all([0, 1, 2].map((m) => shared.publish(`shared/${n}`, m).then(({offset}) => offset))),
+  sign: (n) => Promise.all([0, 1].map((m) => signedIn.publish(`signed/${n}`, m).then(({offset}) => offset))),
   async subscribe(n) {
     for await (const {data} of shared.subscribe(`shared/${n}`, {from: 0})) return data;
   },
@@ -118,6 +120,7 @@ class Runtimes(unittest.TestCase):
             self.assertEqual(list(pool.map(self.ask, ["/hopeless"] * 8)), [GIVEN_UP] * 8)
             self.ask("/abandon")
             self.assertEqual(list(pool.map(self.ask, [f"/publish/{n}" for n in range(40)])), [[0, 1, 2]] * 40)
+            self.assertEqual(list(pool.map(self.ask, [f"/sign/{n}" for n in range(16)])), [[0, 1]] * 16)
             self.assertEqual(list(pool.map(self.ask, [f"/subscribe/{n}" for n in range(8)])), [0] * 8)
 
 

@@ -139,3 +139,17 @@ test("data that was read stays JSON, also if its text has line breaks", async ()
   await weir.publish("a", new WeirEvent({content_type: "application/json", data_base64: base64}).data);
   assert.deepEqual([sent()[0].content_type, sent()[0].data_base64], ["application/json", base64]);
 });
+
+test("payloads of any size go to base64 and back by the runtime, without a string of their bytes", async (t) => {
+  const {weir, sent} = client();
+  const detours = [t.mock.method(globalThis, "btoa"), t.mock.method(globalThis, "atob")];
+  // Texts up to 48 KiB are decoded in a buffer that is reused.
+  for (const size of [0, 1, 24_575, 24_576, 24_577, 400_000, 2]) {
+    const text = "ü".repeat(size);
+    const data = new TextEncoder().encode(text);
+    await weir.publish("a", data);
+    const read = (type) => new WeirEvent({data_base64: sent()[0].data_base64, content_type: type}).data;
+    assert.deepEqual([read("text/plain"), read("image/png"), read("application/json")], [text, data, data]);
+  }
+  assert.deepEqual(detours.map(({mock}) => mock.callCount()), [0, 0]);
+});
