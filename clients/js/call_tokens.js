@@ -2,6 +2,7 @@
 // made, and a request carries only calls whose tokens are equal.
 
 import {tooLate} from "./identity.js";
+import {kEndsWithRequest} from "./runtime.js";
 
 // A timer may ring this early.
 const kTimerSlackMs = 2;
@@ -24,6 +25,8 @@ export class CallTokens {
   #latestLoaded = 0;
   /** The load of the latest call. */
   #latest = Promise.resolve();
+  /** Its first try. */
+  #latestTry = Promise.resolve();
 
   /** @param {Queue} queue */
   constructor(queue) {
@@ -35,7 +38,13 @@ export class CallTokens {
    * @param {Call} call
    */
   load(call) {
-    return this.#latest = this.#load(call, ++this.#count, this.#latest);
+    const [number, earlier] = [++this.#count, this.#latest];
+    // A load takes kilobytes while it waits for the callback, so calls wait here. In workerd, the one before may vanish.
+    const turn = kEndsWithRequest ? Promise.resolve() : this.#latestTry;
+    /** @type {() => void} */
+    let onTried;
+    this.#latestTry = new Promise((resolve) => onTried = resolve);
+    return this.#latest = turn.then(() => this.#load(call, number, earlier, onTried).then(onTried));
   }
 
   /**
@@ -71,10 +80,12 @@ export class CallTokens {
    * @param {Call} call
    * @param {number} number
    * @param {Promise<void>} earlier the load of the call before
+   * @param {() => void} onFailure
    */
-  async #load(call, number, earlier) {
+  async #load(call, number, earlier, onFailure) {
     const {has, timeLeft, fail} = this.#queue;
     const mayRetry = async () => {
+      onFailure();
       if (this.#latestLoaded > number) return false;
       await earlier;
       return has(call);
