@@ -10,7 +10,7 @@ import textwrap
 import threading
 import tracemalloc
 import unittest
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed, wait
 from unittest import mock
 
 from started import PACKAGE
@@ -69,6 +69,20 @@ class WithBroker(unittest.TestCase):
             self.assertEqual(list(pool.map(publish, range(8))), [True] * 8)
         by_thread = sorted(self.stored(), key=lambda data: data[0])
         self.assertEqual(by_thread, [[thread, number] for thread in range(8) for number in range(100)])
+
+    def test_queued_futures_are_few_objects_and_can_be_waited_for_like_any(self):
+        gate = Gate(store)
+        server = self.enterContext(FaultyServer(one_after_the_other(gate, store)))
+        with weir.Client(server.address, timeout=BOUND_S) as client, client.producer() as producer:
+            futures = [producer.publish("a", 0)]
+            with gate:
+                before = len(gc.get_objects())
+                futures += [producer.publish("a", number) for number in range(1000)]
+                self.assertLess(len(gc.get_objects()) - before, 12 * 1000)
+                self.assertRaises(TimeoutError, futures[-1].result, 0.01)
+                self.assertEqual(wait(futures, timeout=0).done, set())
+            self.assertEqual(futures[-1].result(BOUND_S).topic, "a")
+            self.assertCountEqual(as_completed(futures, BOUND_S), futures)
 
     def test_flush_raises_once_what_nobody_has_read(self):
         producer = self.client.producer()

@@ -21,6 +21,8 @@ BATCH_BYTES_MAX = 8 * 1024 * 1024
 BATCH_EVENTS_MAX = 65_536
 
 ascii_json = json.JSONEncoder(check_circular=False, separators=(",", ":")).encode
+# Shared, as an empty set for each queued call would be work for the garbage collector.
+NO_TOPICS: frozenset[str] = frozenset()
 EVENT_FIELDS = Parameters(OutgoingEvent)
 
 
@@ -152,7 +154,7 @@ class Outgoing:
         self.size = 0  #: of all payloads
         self.encoded_size = 0  #: of the events in the body
         self.expect: dict[str, tuple[int, int | None]] = {}  #: the next offset, and its partition
-        self.closes: set[str] = set()  #: the topics whose last event is among them
+        self.closes = NO_TOPICS  #: the topics whose last event is among them
 
     @classmethod
     def one(cls, topic: str, event: OutgoingEvent, expect: int | None, partition: int | None = None) -> "Outgoing":
@@ -190,14 +192,15 @@ class Outgoing:
         self.size += encoded.size
         self.encoded_size += len(encoded.json)
         if event.last:
-            self.closes.add(topic)
+            self.closes |= {topic}
 
     def extend(self, other: "Outgoing") -> None:
         self.events += other.events
         self.size += other.size
         self.encoded_size += other.encoded_size
         self.expect |= other.expect
-        self.closes |= other.closes
+        if other.closes:
+            self.closes |= other.closes
 
     def body(self, commit: Mapping[str, str] | None) -> bytes:
         members = [b'"publish":[%b]' % b",".join(event.json for event in self.events)]

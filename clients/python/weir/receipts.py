@@ -11,9 +11,42 @@ from weir.leases import LOG
 from weir.process import this_process
 
 
+class LazyCondition:
+    """What a Future needs of a threading.Condition, which it makes only for a thread that waits. That has seven objects
+    for the garbage collector to visit, and a full queue has thousands of futures."""
+
+    __slots__ = ("_lock", "_condition")
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._condition: threading.Condition | None = None
+
+    def acquire(self) -> bool:
+        return self._lock.acquire()
+
+    __enter__ = acquire
+
+    def release(self, *_: object) -> None:
+        self._lock.release()
+
+    __exit__ = release
+
+    def wait(self, timeout: float | None = None) -> bool:
+        self._condition = self._condition or threading.Condition(self._lock)
+        return self._condition.wait(timeout)
+
+    def notify_all(self) -> None:
+        if self._condition:
+            self._condition.notify_all()
+
+
 class Receipt(Future[Published]):
     on_read: Callable[["Receipt"], None] | None = None
-    _is_started = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._condition = LazyCondition()
+        self._is_started = False
 
     def result(self, timeout: float | None = None) -> Published:
         try:
