@@ -84,6 +84,7 @@ enum class Level : std::uint16_t {
   selected_removals = 9,   ///< a removal takes the filters of a read, and reaches weir's own copies
   retractions = 9,         ///< streams can follow removals
   saved_state_14 = 10,     ///< the saved state has version 14
+  named_partitions = 10,   ///< an expectation for a topic with several partitions must name its partition
   whole_usage = 10,        ///< quotas count ids, keys and all headers
   tenant_plans = 10,       ///< a quota for one tenant replaces the one for each tenant
   gaps_by_parent = 10,     ///< forgotten topics are recorded by their parent

@@ -16,9 +16,6 @@
 namespace weir::broker {
 namespace {
 
-/// Below it, an expectation without a partition is one of the first.
-constexpr wire::Level kLevelOfNamedPartitions = wire::Level::saved_state_14;
-
 [[nodiscard]] EventOrigin origin_of_request(const wire::PublishView& events, const wire::RequestView& request) {
   if (request.copy && !request.producer && request.takes.empty()) { return kFromStandby; }
   if (!request.producer) { return request.takes.empty() ? kFromClient : kFromSchedule; }
@@ -276,7 +273,8 @@ PublishCheck::Response PublishCheck::expectations_hold() {
       return wire::refusal(wire::RefusalKind::moved_on, "events were removed meanwhile; nothing was stored, try again");
     }
     const bool names_partition = before == kPartitionName || values::is_later_partition(expectation.topic);
-    if (!names_partition && state_.level() >= kLevelOfNamedPartitions && has_partitions(topics_, expectation.topic)) {
+    if (!names_partition && state_.level() >= wire::Level::named_partitions &&
+        has_partitions(topics_, expectation.topic)) {
       return needs_partition(expectation.topic);
     }
     before = expectation.topic;
