@@ -60,7 +60,7 @@ LAYERS = {
     "broker/service/": "service,listener groups/ read/ session/ thread/ metrics/ quota/ access/ kafka_queries"
     " gateway,certificates write/ failure,limits",
     "broker/http/": "server,session,admission,call_once,request_audit,route_table,router documents/ websocket/ routes/"
-    " connection/ api/ message/ text/",
+    " connection/ api/ message/ inputs/ text/",
     "broker/kafka/": "server,api_table apis/ connection,newest_connections records/ protocol/",
 }
 FEATURES = "broker/core/features/"
@@ -72,6 +72,12 @@ WRITE_CALLS = {
 }
 
 # raft/ is pure: no clock, thread, lock, logger, socket, file, or order that differs between runs.
+RAW_QUERY = re.compile(r"(?<![.>\w])request\w*(\(\))?(\.|->)query\b|\b(QueryParameter|split_query|query_text)\b")
+# The last two repeat a query whole, and give no parameter a meaning.
+QUERY_READERS = tuple(
+    f"broker/http/{name}" for name in ("inputs/", "message/", "request_audit.", "connection/recent_calls.")
+)
+
 RAFT_HEADERS = set(
     """algorithm array bit bitset charconv cinttypes climits compare concepts cstddef cstdint cstring deque exception
     expected functional initializer_list iosfwd iterator limits list map memory new numeric optional ostream queue
@@ -272,6 +278,15 @@ def writes_take_one_way(source):
         for call, only in WRITE_CALLS.items():
             for match in re.finditer(call, source.code) if str(source.path) != only else ():
                 yield line_of(source.code, match.start()), "a client's write goes through ClientSession::write()"
+
+
+def inputs_are_declared(source: Source) -> Iterator[tuple[int, str]]:
+    path = str(source.path)
+    if path.startswith("broker/http/") and source.is_cpp and not path.startswith(QUERY_READERS):
+        for match in RAW_QUERY.finditer(source.code):
+            yield line_of(
+                source.code, match.start()
+            ), "declare the parameter as an input (broker/http/inputs/input.hpp)"
 
 
 def raft_is_pure(source):
@@ -571,6 +586,7 @@ RULES = [
     includes_go_down,
     features_plug_in,
     writes_take_one_way,
+    inputs_are_declared,
     raft_is_pure,
     core_has_no_shell,
     tasks_have_one_shape,
@@ -748,42 +764,10 @@ def check(root):
     return 1 if count else 0
 
 
-def self_test():
-    from tidy_cases import BAD, CLEAN, FAULT_TABLES, LINKS, MANUALS, SPREAD
-
-    failures = []
-    for rule_name, path, text in BAD:
-        found = {rule for _, rule, _ in offences(Source(path, text if isinstance(text, bytes) else text.encode()))}
-        if rule_name not in found:
-            failures.append(f"{rule_name} did not see its offence in {path}: found {sorted(found)}")
-    for path, text in CLEAN:
-        for line, rule, what in offences(Source(path, text.encode())):
-            failures.append(f"clean {path}:{line} was accused: [{rule}] {what}")
-    for row, texts, wanted in FAULT_TABLES:
-        if (found := len(list(fault_catalogue(row, texts)))) != wanted:
-            failures.append(f"fault_catalogue found {found} offences, not {wanted}, in {row}")
-    for path, text, pages, wanted in LINKS:
-        if (found := len(list(dead_links(path, text, pages.get)))) != wanted:
-            failures.append(f"dead_links found {found} offences, not {wanted}, in {path}: {text}")
-    for paths, wanted in SPREAD:
-        read = [Source(path, b"void A::run() {}\nint A::Part::size() const { return B::size(); }\n") for path in paths]
-        if (found := len(list(spread_classes(read)))) != wanted:
-            failures.append(f"spread_classes found {found} offences, not {wanted}, in {paths}")
-    for pages, wanted in MANUALS:
-        found = list(manual_length([Source(path, b"word\n" * words) for path, words in pages.items()]))
-        if found != wanted:
-            failures.append(f"manual_length said {found!r}, not {wanted!r}, of {pages}")
-    for rule in RULES:
-        if rule.__name__ not in {name for name, _, _ in BAD}:
-            failures.append(f"rule {rule.__name__} has no case that breaks it")
-    for failure in failures:
-        print(failure)
-    print(f"tidy: self-test, {len(BAD)} bad and {len(CLEAN)} clean snippets, {len(failures)} failures")
-    return 1 if failures else 0
-
-
 def main(arguments):
     if arguments == ["--self-test"]:
+        from tidy_cases import self_test
+
         return self_test()
     if len(arguments) > 1 or any(argument.startswith("-") for argument in arguments):
         print(__doc__)

@@ -46,7 +46,7 @@ BAD = [
     ("include_direction", "broker/app/app.cpp", '#include "clients/cli/cli.hpp"\n'),
     ("include_direction", "raft/log.cpp", '#include "log.hpp"\n'),
     ("include_direction", "wire/frame.cpp", "#include <raft/types.hpp>\n"),
-    ("protocols_stay_apart", "broker/service/read/cursor.cpp", '#include "broker/http/message/query.hpp"\n'),
+    ("protocols_stay_apart", "broker/service/read/cursor.cpp", '#include "broker/http/inputs/query.hpp"\n'),
     ("protocols_stay_apart", "broker/peers/peer_port.cpp", '#include "broker/http/server.hpp"\n'),
     ("protocols_stay_apart", "tests/broker/line_protocol.cpp", '#include "broker/http/api/problem.hpp"\n'),
     ("includes_go_down", "broker/core/state/apply/a.cpp", '#include "broker/core/history/shelf/shelf.hpp"\n'),
@@ -61,6 +61,8 @@ BAD = [
     ("writes_take_one_way", "broker/http/session.cpp", "void f() { gateway.post(&Node::write, request); }\n"),
     ("writes_take_one_way", "broker/watch/view.cpp", "void f() { node_.write(request); }\n"),
     ("writes_take_one_way", "broker/http/session.cpp", "void f() { thread->lane().write(request); }\n"),
+    ("inputs_are_declared", "broker/http/routes/a.cpp", "bool f() { return request->query.empty(); }\n"),
+    ("inputs_are_declared", "broker/http/api/a.cpp", "auto f() { return split_query(target); }\n"),
     ("raft_is_pure", "raft/raft.cpp", "#include <chrono>\n"),
     ("raft_is_pure", "raft/raft.cpp", "#include <random>\n"),
     ("raft_is_pure", "raft/raft.cpp", "#include <mutex>\n"),
@@ -137,6 +139,7 @@ BAD = [
 ]
 
 CLEAN = [
+    ("broker/http/routes/a.cpp", "auto f() { return request->inputs[kLimit] + asked.query.count; }\n"),
     ("wire/entry.fbs", "table A {}\n" * 501),
     ("broker/core/feature_list.cpp", '#include "broker/core/features/kafka/kafka.hpp"\n'),
     ("broker/core/features/archive/tier/a.cpp", '#include "broker/core/features/archive/b.hpp"\n'),
@@ -238,3 +241,37 @@ LINKS = [
     ("broker/config/config.cpp", 'const char* k = "[to](gone.md#x)";  // says a page of docs/\n', {}, 0),
     ("raft/log.hpp", "// (docs/log.md#gone; wire/README.md#gone)\n", {"docs/log.md": PAGE, "wire/README.md": PAGE}, 2),
 ]
+
+
+def self_test():
+    from tidy import RULES, Source, dead_links, fault_catalogue, manual_length, offences, spread_classes
+
+    failures = []
+    for rule_name, path, text in BAD:
+        found = {rule for _, rule, _ in offences(Source(path, text if isinstance(text, bytes) else text.encode()))}
+        if rule_name not in found:
+            failures.append(f"{rule_name} did not see its offence in {path}: found {sorted(found)}")
+    for path, text in CLEAN:
+        for line, rule, what in offences(Source(path, text.encode())):
+            failures.append(f"clean {path}:{line} was accused: [{rule}] {what}")
+    for row, texts, wanted in FAULT_TABLES:
+        if (found := len(list(fault_catalogue(row, texts)))) != wanted:
+            failures.append(f"fault_catalogue found {found} offences, not {wanted}, in {row}")
+    for path, text, pages, wanted in LINKS:
+        if (found := len(list(dead_links(path, text, pages.get)))) != wanted:
+            failures.append(f"dead_links found {found} offences, not {wanted}, in {path}: {text}")
+    for paths, wanted in SPREAD:
+        read = [Source(path, b"void A::run() {}\nint A::Part::size() const { return B::size(); }\n") for path in paths]
+        if (found := len(list(spread_classes(read)))) != wanted:
+            failures.append(f"spread_classes found {found} offences, not {wanted}, in {paths}")
+    for pages, wanted in MANUALS:
+        found = list(manual_length([Source(path, b"word\n" * words) for path, words in pages.items()]))
+        if found != wanted:
+            failures.append(f"manual_length said {found!r}, not {wanted!r}, of {pages}")
+    for rule in RULES:
+        if rule.__name__ not in {name for name, _, _ in BAD}:
+            failures.append(f"rule {rule.__name__} has no case that breaks it")
+    for failure in failures:
+        print(failure)
+    print(f"tidy: self-test, {len(BAD)} bad and {len(CLEAN)} clean snippets, {len(failures)} failures")
+    return 1 if failures else 0

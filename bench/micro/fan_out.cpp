@@ -16,7 +16,9 @@ namespace {
 using broker::ReadEvent;
 
 broker::http::ReadQuery plan_of_topic() {
-  broker::http::ReadQuery plan = broker::http::websocket_plan({});
+  broker::http::ReadQuery plan =
+      std::get<broker::http::WsSubscribe>(broker::http::parse_operation(R"({"op":"sub","sid":1,"topic":"a"})", {}, 0))
+          .plan;
   plan.selector = broker::parse_selector({kTopic}).value();
   return plan;
 }

@@ -78,7 +78,7 @@ std::optional<Decision> authorize_request(Connection& connection, Request& reque
 
 asio::awaitable<Decision> authorize_after_barrier(std::shared_ptr<Connection> connection,
                                                   std::shared_ptr<Request> request, Match match, Transport transport) {
-  const std::uint32_t timeout_ms = timeout_in(request->query, connection->thread().limits().publish_timeout_ms);
+  const std::uint32_t timeout_ms = early_timeout_ms(*request, connection->thread());
   // A connection beyond the limits must not wait for a leader: there are too few of them.
   if (connection->fair().seat() != Seat::normal && !match.route->is(kHealthCheck)) {
     co_return refusal_of(*connection, *request, transport);

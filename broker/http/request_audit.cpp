@@ -1,14 +1,12 @@
 #include "broker/http/request_audit.hpp"
 
-#include <ranges>
 #include <string>
 
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/session/audit.hpp"
 #include "values/json_slices.hpp"
-#include "values/percent.hpp"
 #include "values/principal.hpp"
 #include "values/secret.hpp"
 
@@ -47,15 +45,12 @@ namespace {
 
 /// A filter may name the person who is to be forgotten.
 [[nodiscard]] std::string audited_query(const Request& request, const Route& route) {
-  if (!route.is(kHidesFilter)) { return request.query; }
-  std::string kept;
-  for (const auto range : std::views::split(request.query, '&')) {
-    const std::string_view part(range.begin(), range.end());
-    const auto name = values::percent_decoded(part.substr(0, part.find('=')));
-    if (name == "key" || name == "header" || name == "source") { continue; }
-    kept.append(kept.empty() ? "" : "&").append(part);
-  }
-  return kept;
+  Query kept = request.query;
+  std::erase_if(kept, [&route](const QueryParameter& parameter) {
+    const std::string_view name = parameter.name();
+    return route.is(kHidesFilter) && (name == "key" || name == "header" || name == "source");
+  });
+  return query_text(kept);
 }
 
 }  // namespace

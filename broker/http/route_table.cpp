@@ -1,31 +1,7 @@
 // Every route of the HTTP port: its method and path, the right that it needs, its operation, traits and conditions.
 #include <array>
 
-#include "broker/http/documents/document_routes.hpp"
-#include "broker/http/routes/backup_route.hpp"
-#include "broker/http/routes/batch_route.hpp"
-#include "broker/http/routes/claim_routes.hpp"
-#include "broker/http/routes/client_list_routes.hpp"
-#include "broker/http/routes/cluster_routes.hpp"
-#include "broker/http/routes/console.hpp"
-#include "broker/http/routes/event_removal_route.hpp"
-#include "broker/http/routes/group_routes.hpp"
-#include "broker/http/routes/ids_route.hpp"
-#include "broker/http/routes/key_routes.hpp"
-#include "broker/http/routes/member_routes.hpp"
-#include "broker/http/routes/preflight_route.hpp"
-#include "broker/http/routes/publish_route.hpp"
-#include "broker/http/routes/raft_watch_route.hpp"
-#include "broker/http/routes/read_route.hpp"
-#include "broker/http/routes/standby_route.hpp"
-#include "broker/http/routes/token_revocation_routes.hpp"
-#include "broker/http/routes/token_routes.hpp"
-#include "broker/http/routes/topic_delayed_route.hpp"
-#include "broker/http/routes/topic_match_route.hpp"
-#include "broker/http/routes/topic_routes.hpp"
-#include "broker/http/routes/topic_usage_route.hpp"
-#include "broker/http/routes/transaction_routes.hpp"
-#include "broker/http/websocket/upgrade_route.hpp"
+#include "broker/http/routes/operations.hpp"
 
 namespace weir::broker::http {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <span>
 
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "values/percent.hpp"
 #include "values/text_file.hpp"
 

@@ -24,7 +24,7 @@ struct Match {
 [[nodiscard]] std::expected<Match, Problem> find_route(const Request& request);
 
 /// Refuses a request of which its route would ignore something: a condition of a change, a header that describes an
-/// event, or a body. Parameters are left to the route, which refuses every one that it does not know.
+/// event, or a body. Parameters are refused when the operation's inputs are read.
 [[nodiscard]] std::optional<Problem> refuse_ignored(const Route& route, const Request& request);
 
 }  // namespace weir::broker::http

@@ -249,8 +249,18 @@ Answer read_with_unchecked_token(SharedConnection connection, std::shared_ptr<Re
   co_return co_await call_once(*match.route, connection, request, std::move(match.name));
 }
 
+Answer refuse_inputs(Failure failure) {
+  co_return to_response(failure);
+}
+
 Answer call_route(SharedConnection connection, std::shared_ptr<Request> request, Match& match) {
   if (!match.route->is(kReadsBody)) { request->body.clear(); }
+  if (const Operation& operation = *match.route->operation; operation.reading != Reading::by_handler) {
+    auto given =
+        request->read(operation.inputs, operation.reading == Reading::strict ? Unknown::refused : Unknown::ignored);
+    if (!given) { return refuse_inputs(std::move(given.error())); }
+    request->inputs = *std::move(given);
+  }
   if (match.route->is(kReadsEvents | kReadsState) && !request->caller && !token_in(*request).empty()) {
     return read_with_unchecked_token(std::move(connection), std::move(request), match);
   }
@@ -310,7 +320,7 @@ asio::awaitable<Next> serve_request(SharedConnection connection, SharedEncoders 
   } else if (match->route->is(kByLeader) && request->has_token("prefer", "redirect")) {
     response = co_await redirect_to_leader(connection->thread_ptr(), request);
   } else if (match->route->is(kReadsEvents | kReadsState)) {
-    response = co_await admit_read(connection, request, match->route);
+    response = co_await admit_read(connection, request);
   }
   if (!response) { response = co_await call_route(connection, request, *match); }
   if (match) { check_answer(*connection, *request, *match->route, *response); }

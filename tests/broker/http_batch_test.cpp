@@ -164,11 +164,12 @@ TEST_F(HttpBatch, WhatHasNoPlaceIsRefusedByName) {
   EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1},{"data":1}]})"), HasSubstr("publish[1]"));
   EXPECT_THAT(refused(R"({"publish":[{"topic":"a"}]})"), HasSubstr("'data'"));
   EXPECT_THAT(refused(R"({"publish":[{"topic":"$sys/a","data":1}]})"), HasSubstr("publish[0]"));
-  EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"commit":7})"), HasSubstr("'commit'"));
+  EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"commit":7})"), HasSubstr("commit must be an object"));
   EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"commit":{"group":"g"}})"), HasSubstr("cursor"));
   EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"commit":{"group":"g","cursor":"x"}})"),
               HasSubstr("cursor"));
-  EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"expect":{"a":1}})"), HasSubstr("'expect'"));
+  EXPECT_THAT(refused(R"({"publish":[{"topic":"a","data":1}],"expect":{"a":1}})"),
+              HasSubstr("expect must be an object"));
   EXPECT_THAT(refused(R"({"expect":{"a":{"next":1}}})"), HasSubstr("expectations go with events"));
   EXPECT_EQ(batch("{}", std::string(257, 'k')).status, 400U);
   EXPECT_EQ(ask(broker, "GET /v1/batch").status, 405U);

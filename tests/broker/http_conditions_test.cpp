@@ -94,7 +94,9 @@ TEST_F(HttpConditions, TheTableSaysWhatEachRouteTakes) {
     };
     EXPECT_EQ(knows("expect"), route.honours(kExpect));
     EXPECT_EQ(knows("dry_run"), route.honours(kDryRun));
-    EXPECT_EQ(route.operation->description.contains("\"requestBody\""), route.is(kReadsBody));
+    const bool has_members =
+        std::ranges::any_of(route.operation->inputs, [](const InputRow& row) { return row.stands(kInBody); });
+    EXPECT_EQ(has_members || route.operation->description.contains("\"requestBody\""), route.is(kReadsBody));
     // No route knows this parameter, so nothing is changed.
     const auto honours = [&](const char* header) {
       return !ask(broker, line + "?x=1", header).body.contains("does not honour");

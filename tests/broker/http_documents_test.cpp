@@ -1,6 +1,8 @@
 // The descriptions of the API for programs: complete, and made from the route table.
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
 #include <boost/json.hpp>
 #include <fstream>
 #include <set>
@@ -45,7 +47,7 @@ TEST(Documents, EveryRouteIsDescribed) {
     for (const auto& [method, operation] : methods.as_object()) {
       if (method == "parameters") { continue; }
       ++operations;
-      EXPECT_TRUE(operation.as_object().contains("summary")) << path << " has no text in documents/operations.inc";
+      EXPECT_TRUE(operation.as_object().contains("summary")) << path << " has no summary";
       EXPECT_TRUE(ids.emplace(operation.at("operationId").as_string().c_str()).second) << path;
     }
     if (std::string(path).contains('{')) {
@@ -61,6 +63,40 @@ TEST(Documents, MessagesAreDescribed) {
   EXPECT_STREQ(document.at("channels").at("read").at("address").as_string().c_str(), "/v1/events/{topic}");
   EXPECT_EQ(document.at("channels").as_object().size(), 3U);
   expect_references_to_lead_somewhere(document);
+}
+
+constexpr InputList kPaintInputs = {in::number("coats", {1, 3}, "2", "How many coats.").at(kAnywhere).required(),
+                                    in::kTimeout};
+constexpr Operation kPaint{
+    .handle = nullptr, .inputs = kPaintInputs, .description = R"({"summary":"Paint","example":{"coats":2}})"};
+constexpr WsMessageType kPaintMessage{"paint", "Paint", kPaintInputs, R"("coats":2)", nullptr};
+
+TEST(Documents, OneDeclarationIsInBoth) {
+  const std::array routes = {Route{"paint", Method::post, "/v1/paint", Needs::admin, &kPaint, kReadsBody}};
+  const boost::json::value coats =
+      boost::json::parse(R"({"type":"integer","minimum":1,"maximum":3,"description":"How many coats."})");
+
+  const boost::json::value operation = boost::json::parse(openapi_of(routes)).at("paths").at("/v1/paint").at("post");
+  EXPECT_EQ(operation.at_pointer("/parameters/0/name"), "coats");
+  EXPECT_EQ(operation.at_pointer("/parameters/0/schema/maximum"), 3);
+  EXPECT_EQ(operation.at_pointer("/parameters/1/name"), "timeout");
+  EXPECT_EQ(operation.at_pointer("/requestBody/content/application~1json/schema/properties"),
+            (boost::json::object{{"coats", coats}}));
+
+  const boost::json::value payload =
+      boost::json::parse(asyncapi_of(routes, {&kPaintMessage, 1})).at_pointer("/components/messages/paint/payload");
+  EXPECT_EQ(payload.at("required"), boost::json::parse(R"(["op","coats"])"));
+  EXPECT_EQ(payload.at("properties").at("coats"), coats);
+  EXPECT_FALSE(payload.at("properties").as_object().contains("timeout"));
+}
+
+TEST(Documents, EveryReadOfStateTakesConsistencyAndTimeout) {
+  for (const Route& route : route_table()) {
+    const auto takes = [&route](std::string_view name) {
+      return std::ranges::contains(route.operation->inputs, name, &InputRow::name);
+    };
+    EXPECT_TRUE(!route.is(kReadsState | kReadsEvents) || (takes("consistency") && takes("timeout"))) << route.name;
+  }
 }
 
 TEST(Documents, AreServed) {

@@ -30,7 +30,7 @@ TEST(Head, IsTakenApart) {
   ASSERT_TRUE(request) << request.error().text;
   EXPECT_EQ(request->method, Method::post);
   EXPECT_EQ(request->path, "/v1/events/a%20b");
-  EXPECT_EQ(request->query, "id=1&x");
+  EXPECT_EQ(query_text(request->query), "id=1&x");
   EXPECT_EQ(request->field("content-type"), "text/plain");
   EXPECT_EQ(request->framing, BodyCoding::length);
   EXPECT_EQ(request->content_length, 5U);
@@ -70,7 +70,7 @@ TEST(Head, AbsoluteFormGoesBeforeHost) {
   ASSERT_TRUE(other) << other.error().text;
   EXPECT_EQ(other->field("host"), "b") << "what is allowed is judged by the host that was asked";
   EXPECT_EQ(parse_text("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->path, "/");
-  EXPECT_EQ(parse_text("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->query, "q");
+  EXPECT_EQ(query_text(parse_text("GET http://a?q HTTP/1.1\r\nHost: a\r\n\r\n")->query), "q");
   EXPECT_EQ(status_of_head("GET http://user@a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
   EXPECT_EQ(status_of_head("GET ftp://a/x HTTP/1.1\r\nHost: a\r\n\r\n"), 400U);
 }

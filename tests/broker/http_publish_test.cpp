@@ -25,7 +25,7 @@ struct Post {
 std::expected<PublishRequest, Failure> parse(const Post& post, const HttpLimits& limits = {}) {
   Request request;
   request.method = Method::post;
-  request.query = post.query;
+  request.query = split_query(post.query);
   request.fields = post.fields;
   request.body = post.body;
   return parse_publish(request, post.topic, "e7", limits);

@@ -6,7 +6,6 @@
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "broker/http/message/origin.hpp"
-#include "broker/http/message/query.hpp"
 #include "broker/http/router.hpp"
 #include "broker/http/websocket/websocket.hpp"
 #include "broker/runtime/time_text.hpp"
@@ -16,12 +15,12 @@ namespace {
 
 constexpr std::uint64_t kNow = 1'800'000'000'000;
 
-Request request_to(Method method, std::string path, std::string query = {}) {
+Request request_to(Method method, std::string path, std::string_view query = {}) {
   Request request;
   request.method = method;
   request.method_text = "GET";
   request.path = std::move(path);
-  request.query = std::move(query);
+  request.query = split_query(query);
   request.fields.push_back({"host", "localhost:7400"});
   return request;
 }
@@ -93,21 +92,6 @@ TEST(Router, Fault94DecodesExactlyOnce) {
   EXPECT_EQ(routed(Method::get, "/v1/events/%2e%2e"), "read ..");
   EXPECT_EQ(routed(Method::get, "/v1/events/%zz"), "400");
   EXPECT_EQ(routed(Method::get, "/v1/events/a%2"), "400");
-}
-
-TEST(Query, IsStrict) {
-  const auto query = Query::parse("a=1&b=x%2By+z&c", {"a", "b", "c"});
-  ASSERT_TRUE(query) << query.error();
-  EXPECT_EQ(query->get("a"), "1");
-  EXPECT_EQ(query->get("b"), "x+y+z") << "as in a topic, where '+' is a wildcard";
-  EXPECT_EQ(query->get_text("b"), "x+y z") << "as in a form";
-  EXPECT_EQ(query->get_text("a"), "1");
-  EXPECT_EQ(query->get("c"), "");
-  EXPECT_FALSE(query->get("d"));
-  EXPECT_FALSE(Query::parse("d=1", {"a"}));
-  EXPECT_FALSE(Query::parse("a=1&a=2", {"a"}));
-  EXPECT_TRUE(Query::parse("a=1&a=2", {"a"}, {"a"}));
-  EXPECT_FALSE(Query::parse("a=%f", {"a"}));
 }
 
 TEST(Time, IsShownInUtc) {
@@ -196,14 +180,14 @@ TEST(Upgrade, Fault96KeysAndVersionsAreChecked) {
   EXPECT_EQ(check_upgrade(request), Subprotocol::unnamed);
   request.fields.push_back({"sec-websocket-protocol", "x, weir.json.v1"});
   EXPECT_EQ(check_upgrade(request), Subprotocol::json);
-  request.fields.back().value = "mqtt";
+  request.fields.set("sec-websocket-protocol", "mqtt");
   EXPECT_EQ(check_upgrade(request).error().status, 400U);
-  request.fields.pop_back();
+  request.fields.erase("sec-websocket-protocol");
   for (const char* key : {"", "short", "AAAA", "dGhlIHNhbXBsZSBub25jZQ", "dGhlIHNhbXBsZSBub25jZXh4eA=="}) {
-    request.fields.back().value = key;
+    request.fields.set("sec-websocket-key", key);
     EXPECT_FALSE(check_upgrade(request)) << key;
   }
-  request.fields[3].value = "8";
+  request.fields.set("sec-websocket-version", "8");
   EXPECT_EQ(check_upgrade(request).error().status, 426U);
 }
 
@@ -237,8 +221,8 @@ TEST(ReadQuery, Fault68FromHasOneMeaningPerForm) {
   }
 }
 
-unsigned read_status(std::string query, std::string accept = {}, std::string name = "a") {
-  Request request = request_to(Method::get, "/v1/events/a", std::move(query));
+unsigned read_status(std::string_view query, std::string accept = {}, std::string name = "a") {
+  Request request = request_to(Method::get, "/v1/events/a", query);
   if (!accept.empty()) { request.fields.push_back({"accept", std::move(accept)}); }
   const auto plan = parse_read(request, name, {}, kNow);
   return plan ? 200 : problem_of(plan.error()).status;
@@ -266,8 +250,8 @@ TEST(ReadQuery, RefusesWhatMakesNoSense) {
 }
 
 TEST(ReadQuery, ModesAndDefaultsAreThoseOfTheContract) {
-  const auto plan = [](std::string query, std::string accept, std::string name) {
-    Request request = request_to(Method::get, "/v1/events/a", std::move(query));
+  const auto plan = [](std::string_view query, std::string accept, std::string name) {
+    Request request = request_to(Method::get, "/v1/events/a", query);
     request.fields.push_back({"accept", std::move(accept)});
     return parse_read(request, name, {}, kNow).value();
   };
@@ -293,7 +277,7 @@ TEST(ReadQuery, LastEventIdWinsOverTheUrl) {
   const auto plan = parse_read(request, "a", {}, kNow);
   ASSERT_TRUE(plan);
   EXPECT_EQ(std::get<FromCursor>(plan->from).position.value, 5U);
-  request.fields.back().value = "5";
+  request.fields.set("last-event-id", "5");
   EXPECT_FALSE(parse_read(request, "a", {}, kNow));
 }
 

@@ -21,7 +21,7 @@ std::expected<PublishRequest, Failure> read_sent(const Sent& sent, const HttpLim
                                                  const wire::SenderSettings& of_topic = {}) {
   Request request;
   request.method = Method::post;
-  request.query = sent.query;
+  request.query = split_query(sent.query);
   request.fields = sent.fields;
   request.body = sent.body;
   return parse_publish(request, "logs", "e7", limits, Plus::blank, of_topic);
@@ -86,7 +86,7 @@ TEST(Senders, ABodyOfLinesMayBeAsLongAsABatch) {
   request.fields = kAsJson;
   EXPECT_EQ(publish_body_bytes_max(request, limits), limits.event_bytes_max);
   EXPECT_EQ(publish_body_bytes_max(request, limits, wire::LineForm::data), batch_body_bytes_max(limits));
-  request.query = "id_from=json:/id&lines=data";
+  request.query = split_query("id_from=json:/id&lines=data");
   EXPECT_EQ(publish_body_bytes_max(request, limits), batch_body_bytes_max(limits));
 }
 

@@ -341,11 +341,11 @@ TEST(HttpServer, WhatAClaimCannotBeIsNamed) {
     return std::to_string(reply.status) + ' ' + reply.body;
   };
   EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&lease=1ms").contains("not '1ms'"));
-  EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&owner=").contains("owner= must have 1 to 128 bytes"));
+  EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&owner=").contains("owner must have 1 to 128 bytes"));
   EXPECT_TRUE(refusal("PUT /v1/ids/a?id=x&owner=" + std::string(129, 'w')).starts_with("400"));
-  EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x&owner=").contains("owner= must have 1 to 128 bytes"));
+  EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x&owner=").contains("owner must have 1 to 128 bytes"));
   EXPECT_TRUE(refusal("DELETE /v1/ids/a?id=x&owner=w&lease=1s").starts_with("400"));
-  EXPECT_TRUE(refusal("GET /v1/ids/a?id=x&owner=w").contains("are for PUT"));
+  EXPECT_TRUE(refusal("GET /v1/ids/a?id=x&owner=w").contains("unknown parameter 'owner'"));
 }
 
 TEST(HttpServer, APlusInTheIdOfAQueryIsABlank) {

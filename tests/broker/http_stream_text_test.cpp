@@ -14,7 +14,7 @@ namespace {
 constexpr std::uint64_t kNowMs = 1'800'000'000'000;
 
 ReadPlan plan_for(std::string_view topic, From from = FromEarliest{}) {
-  ReadPlan plan = websocket_plan({});
+  ReadPlan plan = std::get<WsSubscribe>(parse_operation(R"({"op":"sub","sid":1,"topic":"a"})", {}, 0)).plan;
   plan.selector = parse_selector({topic}).value();
   plan.from = std::move(from);
   return plan;

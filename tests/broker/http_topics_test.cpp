@@ -119,7 +119,7 @@ TEST(HttpTopics, AreListedPageByPage) {
   for (const auto* limit : {"0", "10001", "x", ""}) {
     const Reply refused = ask(broker, "GET /v1/topics?limit=" + std::string(limit));
     EXPECT_EQ(refused.status, 400U) << limit;
-    EXPECT_THAT(refused.body, HasSubstr("limit must be a number from 1 to 10000")) << limit;
+    EXPECT_THAT(refused.body, HasSubstr("limit must be a whole number from 1 to 10000")) << limit;
   }
 }
 

@@ -211,10 +211,10 @@ TEST(Credentials, StandInTheHeaderOrInTheCookie) {
   EXPECT_EQ(token_in(request), "from-cookie");
   request.fields.push_back({"authorization", "Basic eDp5"});
   EXPECT_EQ(token_in(request), "from-cookie") << "of a proxy in front";
-  request.fields.back().value = "bearer  from-header";
+  request.fields.set("authorization", "bearer  from-header");
   EXPECT_EQ(token_in(request), "from-header");
-  request.fields.front().value = "xweir_session=no; weir_session2=no; weir_session";
-  request.fields.back().value = "";
+  request.fields.set("cookie", "xweir_session=no; weir_session2=no; weir_session");
+  request.fields.set("authorization", "");
   EXPECT_EQ(token_in(request), "");
 }
 

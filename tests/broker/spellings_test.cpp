@@ -214,7 +214,7 @@ TEST(Spellings, OfBooleans) {
   auto places = places_of("topics.auto_create");
   places.push_back({"query", [](const std::string& text) -> Read {
                       http::Request request;
-                      request.query = "from=earliest&follow=" + text;
+                      request.query = http::split_query("from=earliest&follow=" + text);
                       const auto plan = http::parse_read(request, "a", {}, 0);
                       if (!plan) { return {.value = {}, .error = plan.error().detail}; }
                       return {.value = plan->mode == Mode::stream ? "true" : "false", .error = {}};
@@ -336,7 +336,7 @@ TEST(Spellings, OfPlacesToBegin) {
 TEST(Spellings, SecondsSince1970AreNoOffsets) {
   http::Request request;
   for (const char* query : {"from=1797559226", "from=1797559226000", "from=1797559226000000", "until=1797559226"}) {
-    request.query = query;
+    request.query = http::split_query(query);
     const auto plan = http::parse_read(request, "a", {}, 0);
     ASSERT_TRUE(plan) << plan.error().detail;
     const auto checked = check_offsets(*plan, Offset{1});
@@ -345,7 +345,7 @@ TEST(Spellings, SecondsSince1970AreNoOffsets) {
     EXPECT_TRUE(check_offsets(*plan, Offset{1'797'559'226'000'000})) << "a topic may have so many";
   }
   for (const char* query : {"from=5000", "from=9007199254740991", "until=9007199254740991"}) {
-    request.query = query;
+    request.query = http::split_query(query);
     EXPECT_TRUE(check_offsets(*http::parse_read(request, "a", {}, 0), Offset{1})) << query;
   }
 }

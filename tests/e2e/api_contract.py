@@ -101,6 +101,8 @@ class Contract:
             assert (place, key) in schemas, f"OpenAPI lacks the {place} parameter {key} of {name}"
             schema = schemas[place, key].get("items", schemas[place, key])
             is_text = schema.get("type", "string") == "string"
+            if schema.get("type") == "boolean":
+                value = {"1": "true", "0": "false"}.get(value, value)
             self.http.check(value if is_text else json.loads(value), schema, f"the parameter {key} of {name}")
         if not body:
             assert not operation.get("requestBody", {}).get("required"), f"OpenAPI requires a body for {name}"

@@ -40,6 +40,8 @@ const COMPANIONS = {
   key_delete: EXPECT,
   read: { removals: ["follow"] },
   read_several: { removals: ["follow"] },
+  head: { removals: ["follow"] },
+  head_several: { removals: ["follow"] },
   events_remove: { partition: ["offset"], after: ["key"], dry_run: ["key"], timeout: ["key"] },
 };
 // A batch takes `next` only with a commit.
@@ -164,7 +166,8 @@ class Examples {
     if (accept) options.headers.Accept = accept;
     const answer = await fetch(url, options);
     const { status } = answer;
-    const isStream = operation.operationId === "raft_watch" || extra.some((one) => one.name === "follow");
+    const follows = operation.method === "get" && extra.some((one) => one.name === "follow");
+    const isStream = operation.operationId === "raft_watch" || follows;
     const text = isStream ? await this.beginning(answer) : await answer.text();
     const told = `${what} (${options.method} ${url} ${accept ?? type ?? ""}): ${status} ${text.slice(0, 300)}`;
     const described = operation.responses[status];

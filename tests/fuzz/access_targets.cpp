@@ -97,18 +97,21 @@ std::vector<std::string> token_seeds() {
 void run_token_request(std::string_view bytes) {
   http::Request request;
   request.body = bytes;
-  if (auto change = http::parse_token_put(request, "ci", kNowMs)) {
+  const auto put = [](const http::Inputs& given) { return http::token_put_of("ci", given, kNowMs); };
+  if (auto change = request.read(http::kTokenPutInputs).and_then(put)) {
     promise(change->expires_ms == 0 || change->expires_ms > kNowMs, "a new token has not ended");
     // Without a digest, the broker makes the token.
     if (change->digest == wire::TokenDigest{}) { change->digest = values::sha256(kReader); }
     promise_decodable(*change);
   }
-  const auto token = http::parse_session(request);
-  if (!token || token->empty()) { return; }
+  const auto given = request.read({http::in::kSessionToken});
+  if (!given || !given->has(http::in::kSessionToken)) { return; }
+  const std::string token(*(*given)[http::in::kSessionToken]);
   request.body.clear();
-  http::JsonObject(request.body).text("token", *token).end();
-  const auto again = http::parse_session(request);
-  promise(again && *again == *token, "a session begins with the token that the client has sent");
+  http::JsonObject(request.body).text("token", token).end();
+  const auto again = request.read({http::in::kSessionToken});
+  promise(again && (*again)[http::in::kSessionToken] == token,
+          "a session begins with the token that the client has sent");
 }
 
 std::vector<std::string> token_request_seeds() {

@@ -138,25 +138,30 @@ void run_state_request(std::string_view bytes) {
   request.body = bytes.substr(*taken);
   const auto match = http::find_route(request);
   if (!match) { return; }
+  if (match->route->operation->reading != http::Reading::by_handler) {
+    auto read = request.read(match->route->operation->inputs);
+    if (!read) { return; }
+    request.inputs = *std::move(read);
+  }
+  const http::Inputs& given = request.inputs;
   if (match->route->name == "group_claim") {
-    if (const auto claim = http::parse_claim(request, match->name, lineage(), limits, kNowMs)) {
-      promise_readable(*claim);
-    }
+    if (const auto claim = http::claim_of(match->name, given, lineage(), limits, kNowMs)) { promise_readable(*claim); }
   }
   if (match->route->name == "group_replay") {
-    [[maybe_unused]] const auto replay = http::parse_replay(request, match->name, limits);
+    [[maybe_unused]] const auto replay = http::replay_of(match->name, given, limits);
   }
   if (match->route->name == "group_put") {
-    const auto put = http::parse_group_put(request, match->name, lineage(), kNowMs);
+    const auto put = http::group_put_of(match->name, request, lineage(), kNowMs);
     if (put) { promise_readable(put->change); }
   }
   if (match->route->name == "group_commit") {
-    const auto commit = http::parse_group_commit(request, match->name, lineage(), limits);
-    if (commit) { promise_readable(commit->change); }
-    if (commit && commit->next) { promise_readable(*commit->next); }
+    const auto commit = http::commit_of(match->name, given, lineage());
+    if (!commit) { return; }
+    promise_readable(*commit);
+    if (const auto next = http::next_of({*commit}, given, limits); next && *next) { promise_readable(**next); }
   }
-  if (match->route->name == "group_renew") { promise_readable(http::parse_group_renew(request, match->name)); }
-  if (match->route->name == "group_nack") { promise_readable(http::parse_group_nack(request, match->name)); }
+  if (match->route->name == "group_renew") { promise_readable(http::renewal_of(match->name, given)); }
+  if (match->route->name == "group_nack") { promise_readable(http::nack_of(match->name, given)); }
   if (match->route->name == "batch") {
     if (const auto batch = http::parse_batch(request, lineage(), limits)) { promise_readable(*batch); }
   }

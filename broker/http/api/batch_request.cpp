@@ -10,9 +10,8 @@
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/expectation.hpp"
 #include "broker/http/api/group_request.hpp"
-#include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
 #include "values/partition_name.hpp"
@@ -34,17 +33,21 @@ constexpr std::size_t kLevelsAbovePayload = 3;
 enum class JsonState : std::uint8_t { checked = 1, unchecked = 2 };
 
 /// Not `partition`, which readers get and publishing ignores.
-constexpr std::array<std::string_view, 1> kToPartition = {"to_partition"};
+constexpr auto kToPartition = in::number<std::uint16_t>("to_partition", in::kPartition.bounds, {}, {}).at(kInBody);
+constexpr std::array kBesideEvent = {kToPartition.name};
+
+constexpr InputList kOfCommit = {in::kGroup.at(kInBody), in::kDoneCursor, in::kHeldLease};
+
+constexpr auto kExpectedNext = in::number("next", {}, "12", {}).at(kInBody).required();
+constexpr InputList kOfExpectation = {kExpectedNext, in::kPartition.at(kInBody)};
 
 Taken take_partition(EventInput& event, const std::vector<JsonMember>& members, Atomic atomic) {
-  const auto member = std::ranges::find(members, kToPartition.front(), &JsonMember::name);
-  if (member == members.end() || json_kind(member->value) == JsonKind::null) { return {}; }
-  if (atomic == Atomic::no || !event.due.empty()) {
+  Inputs given;
+  if (Taken read = given.read_members({kToPartition}, members, kInBody, Unknown::ignored); !read) { return read; }
+  event.partition = given[kToPartition];
+  if (event.partition && (atomic == Atomic::no || !event.due.empty())) {
     return refuse("'to_partition' is for events of an atomic batch that are not delayed");
   }
-  const auto partition = parse_partition(member->value);
-  if (!partition) { return refuse("to_partition: " + partition.error()); }
-  event.partition = *partition;
   return {};
 }
 
@@ -55,7 +58,7 @@ std::expected<EventInput, Failure> batch_event(std::string_view text, JsonState 
   }
   const bool is_object = json_kind(text) == JsonKind::object;
   const std::vector<JsonMember> members = is_object ? json_members(text) : std::vector<JsonMember>();
-  auto parsed = is_object ? event_from_members(members, limits, kToPartition, shared) : event_from_json(text, limits);
+  auto parsed = is_object ? event_from_members(members, limits, kBesideEvent, shared) : event_from_json(text, limits);
   if (!parsed) { return std::unexpected(std::move(parsed.error())); }
   if (parsed->kind == LineKind::control) { return refuse("an event has 'data' or 'data_base64'"); }
   if (auto checked = check_topic(parsed->event.topic); !checked) { return refuse(checked.error()); }
@@ -103,20 +106,13 @@ Taken add_events(BatchRequest& batch, wire::PublishBuilder& builder, const std::
 
 std::expected<wire::GroupChange, Failure> parse_commit(std::string_view value, const Lineage& lineage) {
   if (json_kind(value) != JsonKind::object) {
-    return refuse(R"('commit' must be an object {"group":…,"lease":…,"cursor":…}, or an array of them)");
+    return invalid_value("commit", R"(an object {"group":…,"lease":…,"cursor":…}, or an array of them)");
   }
-  std::string group;
-  std::string cursor;
-  std::string lease;
-  for (const JsonMember& member : json_members(value)) {
-    const bool known = member.name == "group" || member.name == "lease" || member.name == "cursor";
-    if (!known || json_kind(member.value) != JsonKind::string) {
-      return refuse("a commit has the strings 'group' and 'cursor', and optionally 'lease'");
-    }
-    (member.name == "group" ? group : member.name == "cursor" ? cursor : lease) = json_unquoted(member.value);
+  Inputs given;
+  if (Taken read = given.read_members(kOfCommit, json_members(value), kInBody, Unknown::refused, "commit."); !read) {
+    return std::unexpected(std::move(read.error()));
   }
-  if (auto checked = check_group(group); !checked) { return refuse("commit: " + checked.error()); }
-  return commit_of(std::move(group), cursor, lease, lineage);
+  return commit_of(std::string(given[in::kGroup]), given, lineage);
 }
 
 std::expected<std::vector<wire::GroupChange>, Failure> commits_of(BatchRequest& batch, std::string_view value,
@@ -141,24 +137,15 @@ std::expected<std::vector<wire::GroupChange>, Failure> commits_of(BatchRequest& 
 }
 
 Taken add_expectations(wire::PublishBuilder& builder, std::string_view value) {
-  constexpr std::string_view kForm = R"('expect' must be an object of topics: {"invoices":{"next":12}})";
-  if (json_kind(value) != JsonKind::object) { return refuse(std::string(kForm)); }
+  constexpr std::string_view kForm = R"(an object of topics: {"invoices":{"next":12}})";
+  if (json_kind(value) != JsonKind::object) { return invalid_value("expect", kForm); }
   for (const JsonMember& topic : json_members(value)) {
     if (auto checked = check_topic(topic.name); !checked) { return refuse("expect: " + checked.error()); }
-    if (json_kind(topic.value) != JsonKind::object) { return refuse(std::string(kForm)); }
-    std::optional<std::uint64_t> next;
-    std::expected<std::optional<std::uint16_t>, std::string> partition;
-    for (const JsonMember& member : json_members(topic.value)) {
-      if (member.name == "partition") {
-        partition = parse_partition(member.value);
-      } else if (member.name == "next" && !next) {
-        next = json_unsigned(member.value);
-      } else {
-        return refuse(std::string(kForm));
-      }
-    }
-    if (!next || !partition) { return refuse(partition ? std::string(kForm) : "expect: " + partition.error()); }
-    expect_next(builder, topic.name, *partition, Offset{*next});
+    if (json_kind(topic.value) != JsonKind::object) { return invalid_value("expect", kForm); }
+    Inputs given;
+    Taken read = given.read_members(kOfExpectation, json_members(topic.value), kInBody, Unknown::refused, "expect.");
+    if (!read) { return read; }
+    expect_next(builder, topic.name, given[in::kPartition], Offset{given[kExpectedNext]});
   }
   return {};
 }
@@ -198,7 +185,7 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
   body.remove_prefix(values::mark_size(body));
   const auto checked = check_json(body, limits.json_depth_max + kLevelsAbovePayload);
   const auto elements = events_of_body(body);
-  if (!checked && !elements) { return refuse(checked.error()); }
+  if (!checked && !elements) { return std::unexpected(invalid_json(body, checked.error())); }
   if (!elements || elements->empty()) {
     return refuse(R"(with atomic=false the body is {"publish":[…]}: at least one event, and no 'commit' or 'expect')");
   }
@@ -215,72 +202,30 @@ std::expected<BatchRequest, Failure> non_atomic_batch(std::string_view body, con
   return batch;
 }
 
-std::expected<BatchRequest, Failure> atomic_batch(const Request& request, const Lineage& lineage,
-                                                  const EventInput& shared, const ClaimTexts& next,
-                                                  const HttpLimits& limits) {
-  const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
-  if (!members) { return refuse(members.error()); }
-  for (const JsonMember& member : *members) {
-    if (member.name != "publish" && member.name != "commit" && member.name != "expect") {
-      return refuse(values::unknown_member(member.name, "the body has an unknown member '" + member.name +
-                                                            "'; the known members are publish, commit and expect"));
-    }
-  }
-  auto key = key_of(request, limits);
-  if (!key) { return std::unexpected(std::move(key.error())); }
-  // `If-Match: *` is about the route itself, which exists.
-  const bool is_for_any = request.list("if-match") == "*" && !request.field("if-none-match");
-  const ParsedEnd tagged = is_for_any ? ParsedEnd() : parse_expectation(request, Query(), lineage.epoch);
-  if (!tagged) { return std::unexpected(tagged.error()); }
-  return batch_of(*members, *std::move(key), lineage, limits, shared, next, *tagged);
-}
-
-Taken take_copy(BatchRequest& batch, std::string_view text) {
-  const std::string word = values::word(text);
-  if (word != "all" && word != "new") { return refuse("copy can only be all or new, not " + values::quoted(text)); }
-  if (batch.atomic == Atomic::no || batch.lone_commit) { return refuse("copy is for atomic batches with events"); }
-  batch.copy = {.stores_duplicates = word == "all"};
-  return {};
-}
-
-Taken take_if_known(BatchRequest& batch, std::string_view text) {
-  if (values::word(text) != "report") { return refuse("if_known can only be report, not " + values::quoted(text)); }
-  if (batch.atomic == Atomic::no || batch.lone_commit || batch.next) {
-    return refuse("if_known is for atomic batches with events, and without next");
-  }
-  batch.reports_known_ids = true;
-  return {};
-}
-
 enum class BatchMarks : std::uint8_t { added, omitted };
 
-std::expected<BatchRequest, Failure> build_batch(const std::vector<JsonMember>& members, std::string key,
-                                                 const Lineage& lineage, const HttpLimits& limits,
-                                                 const EventInput& shared, const ClaimTexts& next,
+/// `shared`: see event_from_json(). `tagged`: what the headers expect of its one topic.
+std::expected<BatchRequest, Failure> build_batch(const Inputs& given, std::string key, const Lineage& lineage,
+                                                 const HttpLimits& limits, const EventInput& shared,
                                                  const std::optional<wire::ExpectedEnd>& tagged, BatchMarks marks) {
   BatchRequest batch;
-  batch.timeout_ms = limits.publish_timeout_ms;
+  batch.timeout_ms = timeout_ms_of(given, limits);
   wire::PublishBuilder builder;
   std::vector<wire::GroupChange> commits;
-  bool expects = tagged.has_value();
-  for (const JsonMember& member : members) {
-    Taken taken;
-    if (member.name == "publish") {
-      if (json_kind(member.value) != JsonKind::array) { return refuse("'publish' must be an array of events"); }
-      const auto elements = json_elements(member.value);
-      taken = add_events(batch, builder, elements, JsonState::checked, shared, limits,
-                         marks == BatchMarks::added ? BatchMarker(elements) : BatchMarker());
-    } else if (member.name == "expect") {
-      taken = add_expectations(builder, member.value);
-      expects = true;
-    } else if (member.name == "commit") {
-      auto parsed = commits_of(batch, member.value, lineage);
-      if (!parsed) { return std::unexpected(std::move(parsed.error())); }
-      commits = *std::move(parsed);
-    }
-    if (!taken) { return std::unexpected(std::move(taken.error())); }
+  const std::string_view events = given[in::kBatchEvents].value_or("[]");
+  if (json_kind(events) != JsonKind::array) { return invalid_value("publish", "an array of events"); }
+  const auto elements = json_elements(events);
+  Taken taken = add_events(batch, builder, elements, JsonState::checked, shared, limits,
+                           marks == BatchMarks::added ? BatchMarker(elements) : BatchMarker());
+  if (taken) { taken = add_expectations(builder, given[in::kBatchExpectations].value_or("{}")); }
+  if (!taken) { return std::unexpected(std::move(taken.error())); }
+  if (const auto value = given[in::kBatchCommits]) {
+    auto parsed = commits_of(batch, *value, lineage);
+    if (!parsed) { return std::unexpected(std::move(parsed.error())); }
+    commits = *std::move(parsed);
   }
-  auto claim = next_of(commits, next, limits);
+  const bool expects = tagged || given.has(in::kBatchExpectations);
+  auto claim = next_of(commits, given, limits);
   if (!claim) { return std::unexpected(std::move(claim.error())); }
   batch.next = *std::move(claim);
   if (batch.ids.empty() && shared.marks.any()) {
@@ -299,11 +244,28 @@ std::expected<BatchRequest, Failure> build_batch(const std::vector<JsonMember>& 
   auto bytes = builder.finish();
   // The marks must not lower the limits of a batch.
   if (!bytes && marks == BatchMarks::added) {
-    return build_batch(members, std::move(batch.key), lineage, limits, shared, next, tagged, BatchMarks::omitted);
+    return build_batch(given, std::move(batch.key), lineage, limits, shared, tagged, BatchMarks::omitted);
   }
   if (!bytes) { return std::unexpected(too_large(std::move(bytes.error().text))); }
   batch.bytes = std::move(*bytes);
   return batch;
+}
+
+/// `given`: the inputs of the URL, to which it adds those of the body.
+std::expected<BatchRequest, Failure> atomic_batch(const Request& request, Inputs& given, const Lineage& lineage,
+                                                  const EventInput& shared, const HttpLimits& limits) {
+  // `If-Match: *` is about the route itself, which exists.
+  const bool is_for_any = request.list("if-match") == "*" && !request.field("if-none-match");
+  const auto members = members_of_body(request.body, limits.json_depth_max + kLevelsAbovePayload);
+  if (!members) { return std::unexpected(members.error()); }
+  if (Taken read = given.read_members(kBatchInputs, *members, kInBody); !read) {
+    return std::unexpected(std::move(read.error()));
+  }
+  auto key = key_of(request, limits);
+  if (!key) { return std::unexpected(std::move(key.error())); }
+  const ParsedEnd tagged = is_for_any ? ParsedEnd() : parse_expectation(request, Inputs(), lineage.epoch);
+  if (!tagged) { return std::unexpected(tagged.error()); }
+  return build_batch(given, *std::move(key), lineage, limits, shared, *tagged, BatchMarks::added);
 }
 
 }  // namespace
@@ -313,41 +275,41 @@ bool BatchRequest::is_known_again() const {
   return lone_commit || !key.empty() || (!copy && std::ranges::none_of(ids, is_none));
 }
 
-std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
-                                              const Lineage& lineage, const HttpLimits& limits,
-                                              const EventInput& shared, const ClaimTexts& next,
-                                              const std::optional<wire::ExpectedEnd>& tagged) {
-  return build_batch(members, std::move(key), lineage, limits, shared, next, tagged, BatchMarks::added);
+std::expected<BatchRequest, Failure> batch_of(const Inputs& given, const Lineage& lineage, const HttpLimits& limits) {
+  const std::string_view key = given[in::kBatchKey].value_or("");
+  if (key.size() > limits.id_bytes_max) {
+    return refuse(values::over_limit("'idempotency_key' must be a string of at most " +
+                                     std::to_string(limits.id_bytes_max) + " bytes"));
+  }
+  return build_batch(given, std::string(key), lineage, limits, {}, std::nullopt, BatchMarks::added);
 }
 
 std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
                                                  const HttpLimits& limits) {
-  const auto query =
-      Query::parse(request.query, {"timeout", "key", "source", "atomic", "delay", "deliver_at", "next", "next_lease",
-                                   "claim_id", "max_bytes", "data", "last", "ttl", "replace", "copy", "if_known"});
-  if (!query) { return refuse(query.error()); }
-  const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
-  const auto atomic = parse_atomic(request, *query);
+  auto read = request.read_url(kBatchInputs);
+  if (!read) { return std::unexpected(std::move(read.error())); }
+  Inputs& given = *read;
+  const auto atomic = parse_atomic(request, given);
   if (!atomic) { return std::unexpected(atomic.error()); }
   if (*atomic == Atomic::no && (request.field("if-match") || request.field("if-none-match"))) {
     return refuse("atomic=false cannot be combined with If-Match or If-None-Match");
   }
-  const auto shared = shared_fields(request, *query, limits);
+  const auto shared = shared_fields(request, given, limits);
   if (!shared) { return refuse(shared.error()); }
-  const ClaimTexts next = claim_texts(*query);
-  if (const auto none = *atomic == Atomic::no ? next_of({}, next, limits) : std::nullopt; !none) {
+  if (const auto none = *atomic == Atomic::no ? next_of({}, given, limits) : std::nullopt; !none) {
     return std::unexpected(none.error());
   }
-  auto batch = *atomic == Atomic::yes ? atomic_batch(request, lineage, *shared, next, limits)
+  auto batch = *atomic == Atomic::yes ? atomic_batch(request, given, lineage, *shared, limits)
                                       : non_atomic_batch(request.body, *shared, limits);
   if (!batch) { return batch; }
-  batch->timeout_ms = *timeout;
-  const auto copy = query->get("copy");
-  const auto if_known = query->get("if_known");
-  Taken taken = copy ? take_copy(*batch, *copy) : Taken();
-  if (taken && if_known) { taken = take_if_known(*batch, *if_known); }
-  if (!taken) { return std::unexpected(std::move(taken.error())); }
+  batch->timeout_ms = timeout_ms_of(given, limits);
+  if (const auto copy = given[in::kCopy]) { batch->copy = {.stores_duplicates = copy == "all"}; }
+  batch->reports_known_ids = given.has(in::kIfKnown);
+  const bool has_atomic_events = *atomic == Atomic::yes && !batch->lone_commit;
+  if (batch->copy && !has_atomic_events) { return refuse("copy is for atomic batches with events"); }
+  if (batch->reports_known_ids && (!has_atomic_events || batch->next)) {
+    return refuse("if_known is for atomic batches with events, and without next");
+  }
   return batch;
 }
 

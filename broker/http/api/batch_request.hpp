@@ -55,11 +55,8 @@ struct BatchRequest {
 /// `lineage`: for the cursors of commits.
 [[nodiscard]] std::expected<BatchRequest, Failure> parse_batch(const Request& request, const Lineage& lineage,
                                                                const HttpLimits& limits);
-/// Builds a batch from the members `publish`, `commit` and `expect` of a checked frame or body; ignores all others.
-/// `shared`: see event_from_json(). `next`: see next_of(). `tagged`: what the headers expect of its one topic.
-[[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const std::vector<JsonMember>& members, std::string key,
-                                                            const Lineage& lineage, const HttpLimits& limits,
-                                                            const EventInput& shared = {}, const ClaimTexts& next = {},
-                                                            const std::optional<wire::ExpectedEnd>& tagged = {});
+/// The same from the inputs of a WebSocket message.
+[[nodiscard]] std::expected<BatchRequest, Failure> batch_of(const Inputs& given, const Lineage& lineage,
+                                                            const HttpLimits& limits);
 
 }  // namespace weir::broker::http

@@ -13,7 +13,7 @@
 #include "broker/http/api/mark_input.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/sender_options.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/limits.hpp"
@@ -58,13 +58,13 @@ struct CheckedType {
 
 /// Reads an event's fields from the headers and the parameters id, source and key of a request that publishes one
 /// event. Does not read the body. `id`: the event's id if it is known already; empty: the request may name one.
-[[nodiscard]] std::expected<EventInput, values::InputError> event_fields(const Request& request, const Query& query,
+[[nodiscard]] std::expected<EventInput, values::InputError> event_fields(const Request& request, const Inputs& given,
                                                                          const HttpLimits& limits,
                                                                          const SenderOptions& senders = {},
                                                                          std::string id = {});
 /// Reads what a request of several events says of each of them: source, key, headers, a delay and marks, but no id.
 /// The caller moves `last` to the final event.
-[[nodiscard]] std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Query& query,
+[[nodiscard]] std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Inputs& given,
                                                                           const HttpLimits& limits,
                                                                           const SenderOptions& senders = {});
 /// Determines the type of `body` (docs/api.md) and stores both in `event`. The error is the detail of a 400 response.

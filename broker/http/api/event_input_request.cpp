@@ -6,6 +6,7 @@
 #include "broker/http/api/due_time.hpp"
 #include "broker/http/api/event_checks.hpp"
 #include "broker/http/api/event_input.hpp"
+#include "broker/http/api/publish_inputs.hpp"
 #include "broker/http/api/trace_headers.hpp"
 #include "broker/http/message/media_type.hpp"
 #include "values/percent.hpp"
@@ -23,9 +24,9 @@ std::string cloud_event_value(const Request& request, std::string_view value) {
 }
 
 /// Takes the first of ?id=, Weir-Id, Idempotency-Key and ce-id.
-Checked take_id(EventInput& event, const Request& request, const Query& query) {
+Checked take_id(EventInput& event, const Request& request, const Inputs& given) {
   std::optional<std::string> id;
-  if (const auto value = query.get_text("id")) {
+  if (const auto value = given[in::kId]) {
     id = *value;
   } else if (const auto header = request.field("weir-id")) {
     id = *header;
@@ -81,16 +82,16 @@ std::optional<std::string_view> own_field(const Request& request, std::string_vi
 
 /// Takes the first of ?source=, Weir-Source and ce-source, the first of ?key=, Weir-Key and ce-partitionkey, a delay,
 /// marks, and the headers.
-Checked take_shared(EventInput& event, const Request& request, const Query& query, const HttpLimits& limits,
+Checked take_shared(EventInput& event, const Request& request, const Inputs& given, const HttpLimits& limits,
                     const SenderOptions& senders) {
-  if (const auto source = query.get_text("source")) {
+  if (const auto source = given[in::kSource]) {
     event.source = *source;
   } else if (const auto header = own_field(request, "weir-source")) {
     event.source = *header;
   } else if (const auto cloud = request.field("ce-source")) {
     event.source = cloud_event_value(request, *cloud);
   }
-  if (const auto key = query.get_text("key")) {
+  if (const auto key = given[in::kKey]) {
     event.key = *key;
   } else if (const auto header = request.field("weir-key")) {
     event.key = *header;
@@ -102,11 +103,11 @@ Checked take_shared(EventInput& event, const Request& request, const Query& quer
   Checked checked = deletes_key ? check_id_and_source(event, limits) : check_identity(event, limits);
   if (checked) { checked = check_key_bytes(event.key); }
   if (!checked) { return checked; }
-  const auto deliver_at = query.get("deliver_at");
-  auto due = parse_due(query.get("delay") || deliver_at ? query.get("delay") : request.field("weir-delay"), deliver_at);
+  const auto deliver_at = given[in::kDeliverAt];
+  auto due = parse_due(given[in::kDelay] || deliver_at ? given[in::kDelay] : request.field("weir-delay"), deliver_at);
   if (!due) { return std::unexpected(std::move(due.error())); }
   event.due = *std::move(due);
-  if (auto taken = take_marks(event.marks, query, own_field(request, "weir-ttl"), own_field(request, "weir-last"));
+  if (auto taken = take_marks(event.marks, given, own_field(request, "weir-ttl"), own_field(request, "weir-last"));
       !taken) {
     return taken;
   }
@@ -129,22 +130,22 @@ std::string unquoted_key(std::string_view value) {
   return ends ? text : std::string(value);
 }
 
-std::expected<EventInput, values::InputError> event_fields(const Request& request, const Query& query,
+std::expected<EventInput, values::InputError> event_fields(const Request& request, const Inputs& given,
                                                            const HttpLimits& limits, const SenderOptions& senders,
                                                            std::string id) {
   EventInput event;
   event.id = std::move(id);
   Checked taken;
-  if (event.id.empty()) { taken = take_id(event, request, query); }
-  if (taken) { taken = take_shared(event, request, query, limits, senders); }
+  if (event.id.empty()) { taken = take_id(event, request, given); }
+  if (taken) { taken = take_shared(event, request, given, limits, senders); }
   if (!taken) { return std::unexpected(std::move(taken.error())); }
   return event;
 }
 
-std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Query& query,
+std::expected<EventInput, values::InputError> shared_fields(const Request& request, const Inputs& given,
                                                             const HttpLimits& limits, const SenderOptions& senders) {
   EventInput shared;
-  if (auto taken = take_shared(shared, request, query, limits, senders); !taken) {
+  if (auto taken = take_shared(shared, request, given, limits, senders); !taken) {
     return std::unexpected(std::move(taken.error()));
   }
   return shared;

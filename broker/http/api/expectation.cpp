@@ -5,6 +5,7 @@
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/http/api/entity_tag.hpp"
+#include "broker/http/api/publish_inputs.hpp"
 
 namespace weir::broker::http {
 namespace {
@@ -36,16 +37,17 @@ ParsedEnd end_of_tags(std::string_view tags, std::string_view epoch) {
   return wire::ExpectedEnd{.next = own->next, .incarnation = own->incarnation};
 }
 
-ParsedEnd parse_expectation(const Request& request, const Query& query, std::string_view epoch) {
-  const auto expect = query.get("expect") ? query.get("expect") : request.field("weir-expect");
+ParsedEnd parse_expectation(const Request& request, const Inputs& given, std::string_view epoch) {
+  const auto header = request.field("weir-expect");
+  const bool expects = header || given.has(in::kExpected);
   const auto match = request.list("if-match");
   const auto none_match = request.list("if-none-match");
-  if (expect.has_value() + match.has_value() + none_match.has_value() > 1) {
+  if (expects + match.has_value() + none_match.has_value() > 1) {
     return std::unexpected(bad_request("use only one of expect, If-Match and If-None-Match"));
   }
-  if (expect) {
-    const auto next = parse_unsigned(*expect);
-    if (!next) { return std::unexpected(bad_request("expect must be an offset: a whole number below 2^53")); }
+  if (expects) {
+    const auto next = given[in::kExpected].or_else([header] { return parse_unsigned(*header); });
+    if (!next) { return invalid_value("expect", "an offset: a whole number below 2^53"); }
     return wire::ExpectedEnd{.next = Offset{*next}};
   }
   if (none_match) {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "broker/http/api/problem.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "wire/publish_entry.hpp"
 #include "wire/topic.hpp"
@@ -19,7 +19,7 @@ using ParsedEnd = std::expected<std::optional<wire::ExpectedEnd>, Failure>;
 
 /// `tags`: the value of If-Match. `epoch`: this log's.
 [[nodiscard]] ParsedEnd end_of_tags(std::string_view tags, std::string_view epoch);
-[[nodiscard]] ParsedEnd parse_expectation(const Request& request, const Query& query, std::string_view epoch);
+[[nodiscard]] ParsedEnd parse_expectation(const Request& request, const Inputs& given, std::string_view epoch);
 void expect_end(wire::PublishBuilder& builder, std::string_view topic, std::optional<std::uint16_t> partition,
                 const wire::ExpectedEnd& end);
 

@@ -17,13 +17,68 @@
 
 namespace weir::broker::http {
 
-/// How long a lease lasts. A worker needs more than a round trip; if it dies, its events wait for the lease to end.
-inline constexpr std::uint64_t kLeaseMsMin = 100;
-inline constexpr std::uint64_t kLeaseMsMax = std::uint64_t{12} * 3'600'000;
-/// The longest delay= of a nack: as long as a lease may last.
-inline constexpr std::uint64_t kDelayMsMax = kLeaseMsMax;
 /// An event that fails this often fails for ever.
 inline constexpr std::uint32_t kMaxDeliveriesMax = 1000;
+
+namespace in {
+
+inline constexpr auto kHeldLease = text("lease", "L1", "The lease that a claim returned.").at(kAnywhere);
+inline constexpr auto kDoneCursor =
+    text("cursor", "e22qpnbaw.1", "Everything up to this cursor is finished.").at(kAnywhere).required();
+inline constexpr auto kRenewFor =
+    duration("for", kLeaseMs, "1m", "How long the lease lasts from now.").at(kAnywhere).otherwise(kLeaseMsDefault);
+inline constexpr auto kNackDelay =
+    duration("delay", {0, kLeaseMs.max}, "5s", "Deliver again after this long.").at(kAnywhere).otherwise(0);
+inline constexpr auto kNackReason =
+    text("reason", "out of stock", "Its first line is kept, up to 128 bytes.").at(kAnywhere).with(kSpaced | kUtf8);
+inline constexpr auto kNackCounts =
+    flag("count", "`false`: the worker stops, and this delivery does not count.").at(kAnywhere).otherwise(true);
+inline constexpr auto kWaitingCursor = kDoneCursor.about("A `first_cursor` from the group's `oldest_waiting`.");
+inline constexpr auto kResolution =
+    choice("action", "retry dead-letter skip", "What becomes of the event.").at(kAnywhere).required();
+
+inline constexpr auto kPattern = text("pattern", "orders/**", "The topic or pattern that the group reads.").at(kInBody);
+inline constexpr auto kPatterns = texts("patterns", "orders/**", "Several of them.").at(kInBody);
+inline constexpr auto kSkip =
+    flag("skip", "Add topics although the group has passed some of their events.").at(kInBody).otherwise(false);
+inline constexpr auto kSeekCursor =
+    text("cursor", "earliest", "Seek there, in the forms of `from`. It cancels all leases.").at(kInBody);
+inline constexpr auto kSeekOffset =
+    number("offset", {}, "42", "The event at which to continue. It cancels all leases.").at(kInBody);
+inline constexpr auto kSeekTopic =
+    text("topic", "orders/new", "The topic of `offset`, if the group has several.").at(kInBody);
+inline constexpr auto kMaxDeliveries =
+    number<std::uint32_t>("max_deliveries", {1, kMaxDeliveriesMax}, "5",
+                          "After so many redeliveries, an event becomes a dead letter. Needs `dead_letter`.")
+        .at(kInBody)
+        .with(kNullable);
+inline constexpr auto kDeadLetter =
+    text("dead_letter", "orders-dead", "The dead-letter topic. `null` in both members removes the limit.")
+        .at(kInBody)
+        .with(kNullable);
+
+}  // namespace in
+
+inline constexpr InputList kCommitInputs = {in::kGroup,     in::kDoneCursor, in::kHeldLease, in::kTimeout, in::kNext,
+                                            in::kNextLease, in::kClaimId,    in::kMaxBytes,  in::kData};
+inline constexpr InputList kRenewInputs = {in::kGroup, in::kHeldLease.required(), in::kRenewFor, in::kTimeout};
+inline constexpr InputList kNackInputs = {in::kGroup,      in::kHeldLease.required(), in::kNackDelay,
+                                          in::kNackReason, in::kNackCounts,           in::kTimeout};
+inline constexpr InputList kWaitingInputs = {in::kWaitingCursor, in::kResolution, in::kTimeout};
+inline constexpr InputList kGroupPutInputs = {in::kPattern,
+                                              in::kPatterns,
+                                              in::kGroupFrom.at(kInBody),
+                                              in::kSkip,
+                                              in::kSeekCursor,
+                                              in::kSeekOffset,
+                                              in::kSeekTopic,
+                                              in::kPartition.at(kInBody),
+                                              in::kMaxDeliveries,
+                                              in::kDeadLetter,
+                                              in::kGroupOrder.at(kInBody).with(kNullable),
+                                              in::kLanes.at(kInBody).with(kNullable),
+                                              in::kTimeout,
+                                              in::kDryRun};
 
 /// The error is the detail of a 400 response.
 [[nodiscard]] std::expected<void, std::string> check_group(std::string_view name);
@@ -31,17 +86,13 @@ inline constexpr std::uint32_t kMaxDeliveriesMax = 1000;
 /// Parses a lease such as `L7`. Returns nullopt for text that weir never issues.
 [[nodiscard]] std::optional<std::uint64_t> parse_lease(std::string_view text);
 [[nodiscard]] std::string format_lease(std::uint64_t lease);
-/// Parses how long a lease lasts, in ms. `name`: of the parameter, for the error.
-[[nodiscard]] std::expected<std::uint64_t, Failure> parse_lease_time(std::string_view text, const std::string& name);
 
-/// Adds a pattern to those of a group.
-[[nodiscard]] std::expected<void, Failure> take_pattern(std::vector<std::string>& patterns, std::string_view text);
+[[nodiscard]] Decision take_patterns(wire::GroupChange& change, std::vector<std::string> patterns);
 /// Sets where `change` puts the group: earliest, latest, a cursor or a time.
-[[nodiscard]] std::expected<void, Failure> take_start(wire::GroupChange& change, std::string_view text,
-                                                      const Lineage& lineage, std::uint64_t now_ms);
-/// `by`: key or topic.
-[[nodiscard]] std::expected<wire::GroupOrder, Failure> order_of(std::string_view by,
-                                                                std::optional<std::string_view> lanes);
+[[nodiscard]] Decision take_start(wire::GroupChange& change, std::string_view text, const Lineage& lineage,
+                                  std::uint64_t now_ms);
+/// Takes `order` and `lanes`.
+[[nodiscard]] Decision take_group_order(wire::GroupChange& change, const Inputs& given);
 
 /// An event by its offset. Only a node knows its position.
 struct EventPlace {
@@ -55,41 +106,19 @@ struct GroupPut {
   std::optional<EventPlace> from;  ///< if set, the group continues with this event
   bool skips = false;              ///< GroupDeclaration::skips
 };
-/// Parses {"pattern":"orders/**"} or {"patterns":[…]}, {"from":…} or {"cursor":…}, which is a cursor, earliest, latest
-/// or a time, or
-/// {"offset":42,"topic":"orders/new"}, and {"max_deliveries":5,"dead_letter":"orders-dead"}, and
-/// {"order":"key","lanes":64}.
-[[nodiscard]] std::expected<GroupPut, Failure> parse_group_put(const Request& request, std::string group,
-                                                               const Lineage& lineage, std::uint64_t now_ms);
+/// Requires a request whose inputs are read.
+[[nodiscard]] std::expected<GroupPut, Failure> group_put_of(std::string group, const Request& request,
+                                                            const Lineage& lineage, std::uint64_t now_ms);
 
-struct GroupCommit {
-  wire::GroupChange change;
-  std::optional<ClaimQuery> next;
-};
-/// Parses `?cursor=&lease=`, or a body with these members, and `?next=`.
-[[nodiscard]] std::expected<GroupCommit, Failure> parse_group_commit(const Request& request, std::string group,
-                                                                     const Lineage& lineage, const HttpLimits& limits);
+using AskedChange = std::expected<wire::GroupChange, Failure>;
 
-/// Parses {"cursor":…,"action":"skip"}, or a query with these parameters. plan_resolution() completes the change.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_waiting(const Request& request, std::string group,
-                                                                            const Lineage& lineage);
+/// With a lease, the cursor must be of the present epoch.
+[[nodiscard]] AskedChange commit_of(std::string group, const Inputs& given, const Lineage& lineage);
+[[nodiscard]] AskedChange renewal_of(std::string group, const Inputs& given);
+[[nodiscard]] AskedChange nack_of(std::string group, const Inputs& given);
+/// plan_resolution() completes the change.
+[[nodiscard]] AskedChange resolution_of(std::string group, const Inputs& given, const Lineage& lineage);
 /// The `action` of that request.
 [[nodiscard]] std::string_view resolution_name(wire::GroupAction action);
-
-/// Parses `?lease=L7&for=30s`, or a body with these members.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_renew(const Request& request, std::string group);
-/// Parses `?lease=L7&delay=5s&reason=…&count=false`, or a body with these members.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> parse_group_nack(const Request& request, std::string group);
-
-/// The same from values that the caller has extracted. An empty `span` means 30s, and an empty `delay` none.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> renewal_of(std::string group, std::string_view lease,
-                                                                   std::string_view span);
-/// Of the reason, the first line is kept, and the first 128 bytes of that. An empty `count` means true.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> nack_of(std::string group, std::string_view lease,
-                                                                std::string_view delay, std::string_view reason,
-                                                                std::string_view count);
-/// An empty `lease` means a commit without a lease. With one, the cursor must be of the present epoch.
-[[nodiscard]] std::expected<wire::GroupChange, Failure> commit_of(std::string group, std::string_view cursor,
-                                                                  std::string_view lease, const Lineage& lineage);
 
 }  // namespace weir::broker::http

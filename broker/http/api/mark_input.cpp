@@ -5,6 +5,7 @@
 
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/ports/held_key.hpp"
+#include "broker/http/api/publish_inputs.hpp"
 #include "values/event_marks.hpp"
 #include "values/quantity.hpp"
 #include "values/typed.hpp"
@@ -76,15 +77,15 @@ std::expected<void, std::string> take_mark(MarkInput& marks, const JsonMember& m
   return parse_mark(marks, member.name, member.value);
 }
 
-std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query, std::optional<std::string_view> ttl,
+std::expected<void, std::string> take_marks(MarkInput& marks, const Inputs& given, std::optional<std::string_view> ttl,
                                             std::optional<std::string_view> last) {
-  const auto take = [&](const char* name, std::optional<std::string_view> text) {
-    if (const auto parameter = query.get(name)) { text = parameter; }
-    return text ? parse_mark(marks, name, *text) : std::expected<void, std::string>();
-  };
-  if (auto taken = take("ttl", ttl); !taken) { return taken; }
-  if (auto taken = take("last", last); !taken) { return taken; }
-  return take("replace", std::nullopt);
+  marks.is_last = given[in::kLast].value_or(false);
+  marks.replaces = given[in::kReplace];
+  if (last && !given.has(in::kLast)) {
+    if (auto taken = parse_mark(marks, "last", *last); !taken) { return taken; }
+  }
+  if (given.has(in::kTtl)) { ttl = given[in::kTtl]; }
+  return ttl ? parse_mark(marks, "ttl", *ttl) : std::expected<void, std::string>();
 }
 
 std::expected<void, std::string> check_marks(const wire::EventView& event) {
@@ -98,9 +99,7 @@ std::expected<void, std::string> check_marks(const wire::EventView& event) {
   return check_mark_rules(marks, event);
 }
 
-HoldTtl parse_hold(std::string_view hold, const wire::EventView& event) {
-  if (hold == "false") { return std::nullopt; }
-  if (hold != "true") { return std::unexpected("'hold' must be true or false"); }
+HoldTtl held_ttl_ms(const wire::EventView& event) {
   if (event.topic == kScheduleTopic) { return std::unexpected("hold cannot be combined with delay or deliver_at"); }
   if (!event.id.empty()) { return std::unexpected("hold cannot be combined with id: a duplicate would hold nothing"); }
   if (wire::is_tombstone(event.content_type, event.body)) { return std::unexpected("a tombstone cannot be held"); }

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "wire/event.hpp"
 
@@ -29,7 +29,7 @@ struct MarkInput {
 /// Requires is_mark_member(). Null changes nothing.
 [[nodiscard]] std::expected<void, std::string> take_mark(MarkInput& marks, const JsonMember& member);
 /// `ttl` and `last`: the values of the headers, which give way to the parameters.
-[[nodiscard]] std::expected<void, std::string> take_marks(MarkInput& marks, const Query& query,
+[[nodiscard]] std::expected<void, std::string> take_marks(MarkInput& marks, const Inputs& given,
                                                           std::optional<std::string_view> ttl,
                                                           std::optional<std::string_view> last);
 
@@ -38,7 +38,7 @@ struct MarkInput {
 
 /// The ttl in ms of an event whose key is to be held; nothing if it is not.
 using HoldTtl = std::expected<std::optional<std::uint64_t>, std::string>;
-/// `hold`: that member of a WebSocket's `pub`, as JSON. `event` has passed check_marks().
-[[nodiscard]] HoldTtl parse_hold(std::string_view hold, const wire::EventView& event);
+/// For a WebSocket's `pub` with `hold`. `event` has passed check_marks().
+[[nodiscard]] HoldTtl held_ttl_ms(const wire::EventView& event);
 
 }  // namespace weir::broker::http

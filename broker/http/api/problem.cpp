@@ -61,7 +61,6 @@ static_assert(kMappings.size() == static_cast<std::size_t>(FailureKind::outcome_
 struct ReasonName {
   values::Reason reason;
   std::string_view name;
-  bool has_unknown_name = false;
 };
 
 /// The member `reason`, by which programs tell errors of one type apart. Other reasons stay inside the broker.
@@ -75,15 +74,15 @@ constexpr auto kReasonNames = std::to_array<ReasonName>({
     {.reason = values::Reason::passes_events, .name = "passes-events"},
     {.reason = values::Reason::unknown_route, .name = "unknown-route"},
     {.reason = values::Reason::unknown_op, .name = "unknown-op"},
-    {.reason = values::Reason::unknown_parameter, .name = "unknown-parameter", .has_unknown_name = true},
-    {.reason = values::Reason::unknown_member, .name = "unknown-member", .has_unknown_name = true},
+    {.reason = values::Reason::unknown_parameter, .name = "unknown-parameter"},
+    {.reason = values::Reason::unknown_member, .name = "unknown-member"},
 });
 
 void add_reason(Failure& failure) {
   const auto* const row = std::ranges::find(kReasonNames, failure.reason, &ReasonName::reason);
   if (row == kReasonNames.end()) { return; }
   failure.facts.push_back({"reason", std::string(row->name)});
-  if (row->has_unknown_name) { failure.facts.push_back({"name", failure.unknown_name}); }
+  if (!failure.unknown_name.empty()) { failure.facts.push_back({"name", failure.unknown_name}); }
 }
 
 std::string with_advice(std::string detail, std::string_view advice) {

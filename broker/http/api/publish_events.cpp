@@ -39,7 +39,7 @@ class EventAdder {
  public:
   EventAdder(const PublishBody& body, PublishRequest& publish, wire::PublishBuilder& builder)
       : request_(body.request),
-        query_(body.query),
+        given_(body.given),
         senders_(body.senders),
         limits_(body.limits),
         publish_(publish),
@@ -90,7 +90,7 @@ class EventAdder {
   Added end_several() const;
 
   const Request& request_;
-  const Query& query_;
+  const Inputs& given_;
   const SenderOptions& senders_;
   const HttpLimits& limits_;
   PublishRequest& publish_;
@@ -122,7 +122,8 @@ EventAdder::Id EventAdder::id_instead_of_own(std::string_view sent) const {
 }
 
 bool EventAdder::has_own_id() const {
-  return query_.get("id") || request_.field("weir-id") || request_.field("idempotency-key") || request_.field("ce-id");
+  return given_.has(in::kId) || request_.field("weir-id") || request_.field("idempotency-key") ||
+         request_.field("ce-id");
 }
 
 Added EventAdder::add_alone(EventInput& event) {
@@ -154,7 +155,7 @@ Added EventAdder::add_single() {
   const std::string_view sent = taken ? json_in(content) : std::string_view{};
   auto id = !taken ? Id{} : has_own_id() ? id_instead_of_own(sent) : named_id(sent);
   if (!id) { return std::unexpected(std::move(id.error())); }
-  auto event = event_fields(request_, query_, limits_, senders_, *std::move(id));
+  auto event = event_fields(request_, given_, limits_, senders_, *std::move(id));
   if (!event) { return refuse(std::move(event.error())); }
   if (!taken) { return refuse(taken.error()); }
   event->content_type = std::move(content.content_type);
@@ -172,7 +173,7 @@ Added EventAdder::add_cloud_event() {
   }
   auto id = id_instead_of_own(body);
   if (!id) { return std::unexpected(std::move(id.error())); }
-  auto fields = event_fields(request_, query_, limits_, senders_, *std::move(id));
+  auto fields = event_fields(request_, given_, limits_, senders_, *std::move(id));
   if (!fields) { return refuse(std::move(fields.error())); }
   std::string other_id = std::exchange(fields->id, {});
   auto event = event_from_cloud(body, limits_, *std::move(fields), std::move(other_id));
@@ -182,14 +183,14 @@ Added EventAdder::add_cloud_event() {
 
 Added EventAdder::begin_several() {
   publish_.shape = Shape::batch;
-  if (request_.field("idempotency-key") || request_.field("weir-id") || query_.get("id")) {
+  if (request_.field("idempotency-key") || request_.field("weir-id") || given_.has(in::kId)) {
     return refuse(
         "a request of several lines has no id of its own: give each line an \"id\", or use /v1/batch with one key");
   }
   if (!std::ranges::all_of(senders_.id_from, &std::string::empty, &IdPlace::field)) {
     return refuse("a form is one event, so id_from=form: cannot be used for several");
   }
-  auto shared = shared_fields(request_, query_, limits_, senders_);
+  auto shared = shared_fields(request_, given_, limits_, senders_);
   if (!shared) { return refuse(std::move(shared.error())); }
   shared_ = *std::move(shared);
   closes_ = std::exchange(shared_.marks.is_last, false);

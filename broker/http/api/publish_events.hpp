@@ -8,17 +8,17 @@
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/sender_options.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
 #include "wire/publish_entry.hpp"
 
 namespace weir::broker::http {
 
-/// A request and what its query says of the events in it.
+/// A request and what its parameters say of the events in it.
 struct PublishBody {
   const Request& request;
-  const Query& query;
+  const Inputs& given;
   const SenderOptions& senders;
   const HttpLimits& limits;
 };

@@ -10,7 +10,8 @@
 #include <vector>
 
 #include "broker/http/api/problem.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/api/publish_inputs.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/service/limits.hpp"
 #include "broker/service/write/event_outcome.hpp"
@@ -53,16 +54,8 @@ struct PublishRequest {
                                                                    Plus plus = Plus::blank,
                                                                    const wire::SenderSettings& of_topic = {});
 
-/// Parses `timeout=`: `default_ms` if it is missing, at most a minute.
-inline constexpr std::uint32_t kTimeoutMsMax = 60'000;
-[[nodiscard]] std::expected<std::uint32_t, Failure> parse_timeout(std::optional<std::string_view> text,
-                                                                  std::uint32_t default_ms);
-
-/// Parses the number of a partition, from a URL or from JSON. The error is the detail of a 400 response.
-[[nodiscard]] std::expected<std::uint16_t, std::string> parse_partition(std::string_view text);
-
-/// Parses `atomic=`. With `false`, refuses an Idempotency-Key, which stands for a whole request.
-[[nodiscard]] std::expected<Atomic, Failure> parse_atomic(const Request& request, const Query& query);
+/// With `atomic=false`, refuses an Idempotency-Key, which stands for a whole request.
+[[nodiscard]] std::expected<Atomic, Failure> parse_atomic(const Request& request, const Inputs& given);
 
 /// The longest body of a batch. The limit is on payloads, and base64 makes them a third longer; the rest is for ids and
 /// names.

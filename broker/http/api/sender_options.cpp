@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/http/api/publish_inputs.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/write/json_check.hpp"
 #include "values/json_slices.hpp"
@@ -23,7 +24,7 @@ constexpr std::string_view kIdForms =
 /// Programs of weir's own send events in weir's own form, whatever a topic says of its senders. Those of the first
 /// release are known by their name, later ones say so with the type of their lines.
 bool is_in_own_form(const Request& request, std::optional<std::string_view> lines) {
-  if (lines) { return values::word(*lines) == "events"; }
+  if (lines) { return lines == "events"; }
   if (request.field("user-agent") == "weir-client" || request.field("content-type") == wire::kTombstoneType) {
     return true;
   }
@@ -142,28 +143,27 @@ std::string field_of_form(std::string_view form, std::string_view name) {
   return {};
 }
 
-/// `flags`, except those of which the query speaks.
-std::expected<std::uint8_t, std::string> flags_with(const Query& query, unsigned flags) {
-  for (const values::TopicSetting& spelling : values::kTopicSettings) {
-    const auto text = spelling.type != values::TopicSetting::flag ? std::nullopt : query.get(spelling.name);
-    if (!text) { continue; }
-    auto is_on = parse_flag(spelling, *text);
-    if (!is_on) { return std::unexpected(std::move(is_on.error())); }
-    const unsigned bit = spelling.slot;
-    flags = *is_on ? flags | bit : flags & ~bit;
+/// `flags`, except those of which the request speaks.
+std::uint8_t flags_with(const Inputs& given, unsigned flags) {
+  for (const auto& input : in::kSenderFlags) {
+    const auto word = given[input];
+    if (!word) { continue; }
+    const auto& setting = *std::ranges::find(values::kTopicSettings, input.name, &values::TopicSetting::name);
+    const unsigned bit = setting.slot;
+    flags = word == setting.on ? flags | bit : flags & ~bit;
   }
   return static_cast<std::uint8_t>(flags);
 }
 
 /// Takes the topic's settings for what the query does not say.
-std::expected<SenderOptions, std::string> with_settings(SenderOptions options, const Query& query,
+std::expected<SenderOptions, std::string> with_settings(SenderOptions options, const Inputs& given,
                                                         const wire::SenderSettings& of_topic) {
-  if (!query.get("lines") && of_topic.lines == wire::LineForm::data) {
+  if (!given[in::kLines] && of_topic.lines == wire::LineForm::data) {
     options.lines_are_data = true;
     options.lines_are_of_topic = true;
   }
-  if (!query.get("keep")) { options.keep = of_topic.keep; }
-  if (query.get("id") || !options.id_from.empty()) { return options; }
+  if (!given[in::kKeep]) { options.keep = of_topic.keep; }
+  if (given[in::kId] || !options.id_from.empty()) { return options; }
   for (const std::string& text : of_topic.id_from) {
     auto place = parse_place(text);
     if (!place) { return std::unexpected("the topic's setting " + place.error()); }
@@ -174,13 +174,6 @@ std::expected<SenderOptions, std::string> with_settings(SenderOptions options, c
 }
 
 }  // namespace
-
-std::expected<bool, std::string> parse_flag(const values::TopicSetting& spelling, std::string_view text) {
-  const std::string word = values::word(text);
-  if (word == spelling.on || word == spelling.off) { return word == spelling.on; }
-  return std::unexpected(std::string(spelling.name) + " can only be " + std::string(spelling.on) + " or " +
-                         std::string(spelling.off) + ", not " + values::quoted(text));
-}
 
 bool ignores_query(const Request& request, const wire::SenderSettings& of_topic) {
   return of_topic.has(wire::SenderFlag::ignore_query) && !is_in_own_form(request, std::nullopt);
@@ -199,17 +192,13 @@ std::expected<std::string, std::string> check_kept_name(std::string_view text) {
   return name;
 }
 
-std::expected<SenderOptions, values::InputError> parse_sender_options(const Query& query, const Request& request,
+std::expected<SenderOptions, values::InputError> parse_sender_options(const Inputs& given, const Request& request,
                                                                       const wire::SenderSettings& of_topic) {
   SenderOptions options;
-  const auto lines = query.get("lines");
-  if (lines && values::word(*lines) != "data" && values::word(*lines) != "events") {
-    return std::unexpected("lines can only be data or events, not " + values::quoted(*lines));
-  }
-  options.lines_are_data = lines && values::word(*lines) == "data";
-  for (const Query::Parameter& parameter : query.parameters()) {
-    if (parameter.name != "id_from") { continue; }
-    auto place = parse_place(parameter.value);
+  const auto lines = given[in::kLines];
+  options.lines_are_data = lines == "data";
+  for (const std::string& text : given[in::kIdFrom]) {
+    auto place = parse_place(text);
     if (!place) { return std::unexpected(std::move(place.error())); }
     options.id_from.push_back(*std::move(place));
   }
@@ -217,28 +206,16 @@ std::expected<SenderOptions, values::InputError> parse_sender_options(const Quer
     return std::unexpected(
         values::over_limit("id_from can occur at most " + std::to_string(wire::kIdPlacesMax) + " times"));
   }
-  if (!options.id_from.empty() && query.get("id")) { return std::unexpected("use only one of id and id_from"); }
-  for (const std::string& text : values::split_list(query.get("keep").value_or(""))) {
+  if (!options.id_from.empty() && given[in::kId]) { return std::unexpected("use only one of id and id_from"); }
+  for (const std::string& text : values::split_list(given[in::kKeep].value_or(""))) {
     auto name = check_kept_name(text);
     if (!name) { return std::unexpected(std::move(name.error())); }
     options.keep.push_back(*std::move(name));
   }
   const bool has_settings = of_topic != wire::SenderSettings{} && !is_in_own_form(request, lines);
-  auto flags = flags_with(query, has_settings ? of_topic.flags : 0);
-  if (!flags) { return std::unexpected(std::move(flags.error())); }
-  options.flags = *flags;
+  options.flags = flags_with(given, has_settings ? of_topic.flags : 0);
   if (!has_settings) { return options; }
-  return with_settings(std::move(options), query, of_topic);
-}
-
-bool sends_lines(const Request& request) {
-  std::string_view rest = request.query;
-  while (!rest.empty()) {
-    const auto end = rest.find('&');
-    if (rest.substr(0, end) == "lines=data") { return true; }
-    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  }
-  return false;
+  return with_settings(std::move(options), given, of_topic);
 }
 
 std::expected<std::string, std::string> id_at(const SenderOptions& options, const Request& request,

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "values/input_error.hpp"
 #include "values/topic_settings.hpp"
@@ -24,9 +24,6 @@ struct IdPlace {
   std::vector<std::string> steps;  ///< the names and numbers that lead to it in JSON (RFC 6901)
   std::string text;                ///< as the client wrote it
 };
-
-/// Whether `text` turns the flag on. The error is the detail of a 400 response.
-[[nodiscard]] std::expected<bool, std::string> parse_flag(const values::TopicSetting& spelling, std::string_view text);
 
 struct SenderOptions {
   bool lines_are_data = false;    ///< each line, or each element of an array, is a payload
@@ -44,12 +41,9 @@ struct SenderOptions {
 /// `of_topic`: the topic's settings, which hold for what the query does not say. The error is the detail of a 400
 /// response.
 [[nodiscard]] std::expected<SenderOptions, values::InputError> parse_sender_options(
-    const Query& query, const Request& request, const wire::SenderSettings& of_topic = {});
+    const Inputs& given, const Request& request, const wire::SenderSettings& of_topic = {});
 /// True if the topic says `query=ignore`, and that holds for this sender.
 [[nodiscard]] bool ignores_query(const Request& request, const wire::SenderSettings& of_topic);
-/// True if the query has `lines=data`, so that the body may be as long as a batch.
-[[nodiscard]] bool sends_lines(const Request& request);
-
 /// Check what somebody wants to be a topic's setting. The result is what wire::SenderSettings holds.
 [[nodiscard]] std::expected<std::string, std::string> check_id_place(std::string_view text);
 [[nodiscard]] std::expected<std::string, std::string> check_kept_name(std::string_view text);

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "broker/http/api/json_body.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/text/json_text.hpp"
 
 namespace weir::broker::http {
@@ -16,7 +16,7 @@ constexpr std::string_view kChallengeType = "url_verification";
 
 bool may_be_slack(const Request& request, const wire::SenderSettings& of_topic) {
   return request.field("x-slack-signature") || request.field("user-agent").value_or("").starts_with("Slackbot") ||
-         of_topic.has(wire::SenderFlag::status_200) || ('&' + request.query + '&').contains("&status=200&");
+         of_topic.has(wire::SenderFlag::status_200) || request.peek("status") == "200";
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "broker/http/api/json_body.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "values/typed.hpp"
 
@@ -89,12 +89,12 @@ constexpr const char* kCompactAndDelete = "compact,delete";
 
 std::expected<std::optional<KafkaConfigs>, Failure> parse_kafka_configs(std::string_view body) {
   auto members = members_of_body(body, kConfigsDepthMax);
-  if (!members) { return std::unexpected(bad_request(std::move(members.error()))); }
+  if (!members) { return std::unexpected(std::move(members.error())); }
   const auto setting = std::ranges::find(*members, kKafkaConfigsSetting, &JsonMember::name);
   if (setting == members->end()) { return std::nullopt; }
   if (json_kind(setting->value) == JsonKind::null) { return KafkaConfigs{}; }
   if (json_kind(setting->value) != JsonKind::object) {
-    return std::unexpected(bad_request("kafka_configs must be an object or null"));
+    return invalid_value(kKafkaConfigsSetting, "an object or null");
   }
   std::vector<wire::NamedBytes> texts;
   for (const auto& [name, value] : json_members(setting->value)) {

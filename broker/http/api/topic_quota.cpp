@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/core/names/topic.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/decimal.hpp"
 #include "values/quantity.hpp"
@@ -15,6 +16,8 @@ namespace {
 
 /// A pebibyte: with a bucket, topics can hold more than any disk.
 constexpr std::uint64_t kQuotaBytesMax = std::uint64_t{1} << 50U;
+
+constexpr InputList kOfQuota = {in::json("bytes", {}, {}), in::json("topics", {}, {}), in::json("tenant", {}, {})};
 
 bool is_unlimited(std::string_view value) {
   return json_kind(value) == JsonKind::null || values::is_off(json_as_text(value));
@@ -33,16 +36,15 @@ std::expected<wire::Quota, Failure> parse_quota(std::string_view value) {
   wire::Quota quota;
   if (is_unlimited(value)) { return quota; }
   if (json_kind(value) != JsonKind::object) {
-    return refuse(R"(quota must be an object such as {"bytes":"1GiB","topics":1000}, or null)");
+    return invalid_value("quota", R"(an object such as {"bytes":"1GiB","topics":1000}, or null)");
   }
-  for (const JsonMember& member : json_members(value)) {
-    if (member.name != "bytes" && member.name != "topics" && member.name != "tenant") {
-      return refuse(
-          values::unknown_member("quota." + member.name, "the body has an unknown member 'quota." + member.name +
-                                                             "'; the known members are bytes, topics and tenant"));
-    }
+  const std::vector<JsonMember> members = json_members(value);
+  if (Decision read = Inputs().read_members(kOfQuota, members, kInBody, Unknown::refused, "quota."); !read) {
+    return std::unexpected(std::move(read.error()));
+  }
+  for (const JsonMember& member : members) {
     const auto number = parse_quota_number(member);
-    if (!number) { return refuse("quota." + member.name + " must be " + number.error()); }
+    if (!number) { return invalid_value("quota." + member.name, number.error()); }
     if (member.name == "tenant") {
       quota.tenant_level = static_cast<std::uint8_t>(*number);
     } else {

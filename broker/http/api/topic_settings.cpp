@@ -5,11 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/http/api/json_body.hpp"
 #include "broker/http/api/sender_options.hpp"
 #include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_quota.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/request.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "values/partition_name.hpp"
@@ -32,7 +31,13 @@ constexpr std::string_view kAssumingMember = "assuming";
 constexpr std::string_view kRetentionGroup = "retention.";
 
 std::unexpected<Failure> must_be(const SettingRow& row, const std::string& what) {
-  return refuse(std::string(row.name) + " must be " + what);
+  return invalid_value(row.name, what);
+}
+
+/// Whether `text` turns the flag on.
+std::optional<bool> parse_flag(const SettingRow& row, std::string_view text) {
+  const std::string word = values::word(text);
+  return word == row.on || word == row.off ? std::optional(word == row.on) : std::nullopt;
 }
 
 /// `text`: of a value that is not null.
@@ -110,8 +115,10 @@ SettingTaken take_setting(const SettingRow& row, std::string_view json, wire::To
     }
     change.senders.lines = values::word(text) == row.on ? wire::LineForm::data : wire::LineForm::events;
   } else if (row.type == SettingRow::flag) {
-    auto is_on = parse_flag(row, text);
-    if (!is_on) { return refuse(std::move(is_on.error())); }
+    const auto is_on = parse_flag(row, text);
+    if (!is_on) {
+      return must_be(row, std::string(row.on) + " or " + std::string(row.off) + ", not " + values::quoted(text));
+    }
     (*is_on ? change.senders.flags_on : change.senders.flags_off) |= row.slot;
   } else if (row.type == SettingRow::partitions && !is_null) {
     const auto count = values::parse_count(text, 1, values::kPartitionsMax);
@@ -134,7 +141,7 @@ SettingTaken take_member_of(std::string_view group, const JsonMember& member, wi
       change.settings.age_ms = change.settings.bytes = change.settings.count = {};
       return {};
     }
-    if (json_kind(member.value) != JsonKind::object) { return refuse("retention must be a JSON object, or null"); }
+    if (json_kind(member.value) != JsonKind::object) { return invalid_value(member.name, "a JSON object, or null"); }
     for (const JsonMember& limit : json_members(member.value)) {
       if (SettingTaken taken = take_member_of(kRetentionGroup, limit, change); !taken) { return taken; }
     }
@@ -186,7 +193,7 @@ std::string setting_json(const SettingRow& row, const wire::SettingSlots& all, c
 std::expected<wire::TopicChange, Failure> parse_settings(std::string_view body, wire::Setting unnamed) {
   wire::TopicChange change{.topic = {}, .settings = wire::TopicSettings::of({unnamed, unnamed, unnamed, unnamed})};
   auto members = members_of_body(body, kSettingsDepthMax);
-  if (!members) { return refuse(std::move(members.error())); }
+  if (!members) { return std::unexpected(std::move(members.error())); }
   for (const JsonMember& member : *members) {
     if (member.name == kAssumingMember) { continue; }
     if (auto taken = take_member_of("", member, change); !taken) { return std::unexpected(std::move(taken.error())); }
@@ -196,21 +203,21 @@ std::expected<wire::TopicChange, Failure> parse_settings(std::string_view body, 
 
 std::expected<std::vector<wire::TopicChange>, Failure> parse_assumed(std::string_view body) {
   const auto members = members_of_body(body, kSettingsDepthMax);
-  if (!members) { return refuse(members.error()); }
+  if (!members) { return std::unexpected(members.error()); }
   const auto assuming = std::ranges::find(*members, kAssumingMember, &JsonMember::name);
   std::vector<wire::TopicChange> changes;
-  if (assuming == members->end()) { return changes; }
-  const std::string form = "assuming must be an object with the settings of patterns";
-  if (json_kind(assuming->value) != JsonKind::object) { return refuse(form); }
+  if (assuming == members->end() || json_kind(assuming->value) == JsonKind::null) { return changes; }
+  const std::string form = "an object with the settings of patterns";
+  if (json_kind(assuming->value) != JsonKind::object) { return invalid_value(kAssumingMember, form); }
   for (const JsonMember& member : json_members(assuming->value)) {
     auto pattern = parse_topic_or_pattern(member.name);
     if (!pattern) { return std::unexpected(std::move(pattern.error())); }
     auto settings = parse_settings(member.value, {});
     if (!settings) { return std::unexpected(std::move(settings.error())); }
     changes.push_back(change_of(*std::move(settings), *std::move(pattern), wire::TopicAction::put));
-    if (!changes.back().is_of_pattern()) { return refuse(form); }
+    if (!changes.back().is_of_pattern()) { return invalid_value(kAssumingMember, form); }
   }
-  if (changes.empty()) { return refuse(form); }
+  if (changes.empty()) { return invalid_value(kAssumingMember, form); }
   return changes;
 }
 

@@ -1,6 +1,5 @@
 #include "broker/http/connection/recent_calls.hpp"
 
-#include <ranges>
 #include <string>
 #include <string_view>
 
@@ -10,9 +9,8 @@ namespace weir::broker::http {
 
 RecentCalls::Key RecentCalls::key_of(const Request& request) {
   std::string target = request.path;
-  for (const auto range : std::views::split(request.query, '&')) {
-    const std::string_view part(range.begin(), range.end());
-    if (!part.starts_with("timeout=")) { target.append(" ").append(part); }
+  for (const QueryParameter& parameter : request.query) {
+    if (parameter.name() != "timeout") { target.append(" ").append(parameter.sent()); }
   }
   return wire::id_hash(request.field("weir-call-id").value(), request.caller ? request.caller->name : "", target);
 }

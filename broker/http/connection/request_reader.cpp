@@ -45,7 +45,7 @@ Read decompress_body(BudgetShare& share, Request& request, std::size_t bytes_max
                                                   ", but the body " + std::string(values::describe(body.error()))});
   }
   request.body = *std::move(body);
-  std::erase_if(request.fields, [](const Field& field) { return field.name == "content-encoding"; });
+  request.fields.erase("content-encoding");
   return {};
 }
 

@@ -1,8 +1,7 @@
 // The descriptions of the API for programs. Like the console, they say nothing about this broker's data.
-#include "broker/http/documents/document_routes.hpp"
-
 #include "broker/http/api/problem.hpp"
 #include "broker/http/documents/api_documents.hpp"
+#include "broker/http/routes/operations.hpp"
 
 namespace weir::broker::http {
 
@@ -27,6 +26,7 @@ Answer schema_route(std::shared_ptr<Connection> /*connection*/, SharedRequest /*
 
 constexpr Operation kSchemaOperation{
     .handle = schema_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "The schema of the binary messages of `weir.bin.v1`",
   "responses": {"200": {"description": "A FlatBuffers schema.", "content": {"text/plain": {"schema": {"type": "string"}}}}},
@@ -36,6 +36,7 @@ constexpr Operation kSchemaOperation{
 
 constexpr Operation kOpenapiOperation{
     .handle = openapi_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "This document",
   "responses": {"200": {"description": "OpenAPI 3.1.", "content": {"application/json": {"schema": {"type": "object"}}}}}
@@ -44,6 +45,7 @@ constexpr Operation kOpenapiOperation{
 
 constexpr Operation kAsyncapiOperation{
     .handle = asyncapi_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "The messages of WebSockets",
   "responses": {"200": {"description": "AsyncAPI 3.0.", "content": {"application/json": {"schema": {"type": "object"}}}}}

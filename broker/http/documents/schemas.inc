@@ -4,8 +4,8 @@ R"json({
     "title": {"type": "string"}, "status": {"type": "integer"}, "detail": {"type": "string"},
     "safe_to_retry": {"type": "boolean", "description": "Whether the same request can be sent again."},
     "retry_after_ms": {"type": "integer"},
-    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "latest-of-key", "needs-http-1.1", "needs-partition", "stale", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
-    "name": {"type": "string", "description": "The parameter or member that is unknown."},
+    "reason": {"type": "string", "description": "Tells errors of one type apart.", "examples": ["burst-exceeded", "dedup-off", "invalid-value", "missing-value", "repeated-name", "latest-of-key", "needs-http-1.1", "needs-partition", "stale", "unknown-route", "unknown-op", "unknown-parameter", "unknown-member"]},
+    "name": {"type": "string", "description": "The parameter or member that `reason` is about."},
     "control": {"const": "problem", "description": "In the last line of a stream."},
     "error": {"type": "string", "description": "401 and 403: the error code of RFC 6750, as in `WWW-Authenticate`."},
     "line": {"type": "integer", "description": "The line or array element that was refused, from 1."},
@@ -44,7 +44,7 @@ R"json({
     "id": {"type": ["string", "null"]}, "source": {"type": ["string", "null"]}, "key": {"type": ["string", "null"]},
     "headers": {"type": ["object", "null"], "additionalProperties": {"type": "string"}},
     "created": {"$ref": "#/components/schemas/Created"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}, "raw_headers": {"$ref": "#/components/schemas/RawHeaders"},
-    "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": "string"},
+    "content_type": {"type": ["string", "null"]}, "data": {}, "data_base64": {"type": ["string", "null"], "description": "`null` is an empty payload."},
     "delay": {"type": "string", "description": "Deliver after this long, at most 366 days."}, "deliver_at": {"type": "string", "description": "Instead of `delay`: deliver at this time (RFC 3339)."},
     "last": {"type": ["boolean", "null"], "description": "The event closes its topic."}, "ttl": {"type": ["string", "null"], "description": "Delete the key after this long, unless it gets another event."},
     "replace": {"type": ["boolean", "null"], "description": "A delayed event replaces the one that waits with its topic, source and key."},
@@ -120,9 +120,6 @@ R"json({
     "ended": {"type": "array", "items": {"type": "object", "required": ["due_ms", "number"], "properties": {"due_ms": {"type": "integer"}, "number": {"type": "integer"}}}},
     "waiting": {"type": "array", "items": {"type": "object", "required": ["due_ms", "number", "event"], "properties": {"due_ms": {"type": "integer"}, "number": {"type": "integer"}, "event": {"$ref": "#/components/schemas/NewEvent"}}}}
   }},
-  "Batch": {"type": "object", "properties": {
-    "publish": {"$ref": "#/components/schemas/BatchEvents"}, "commit": {"$ref": "#/components/schemas/BatchCommits"}, "expect": {"$ref": "#/components/schemas/BatchExpectations"}
-  }},
   "BatchResult": {"type": "object", "required": ["results", "stored", "duplicates"], "properties": {
     "results": {"type": "array", "items": {"oneOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"$ref": "#/components/schemas/Scheduled"}, {"$ref": "#/components/schemas/RefusedEvent"}]}},
     "scheduled": {"type": "integer", "description": "New delayed events, if any. They are not counted in `stored`."}, "next": {"$ref": "#/components/schemas/NextClaim"},
@@ -178,18 +175,6 @@ R"json({
     "branches": {"type": "array", "items": {"$ref": "#/components/schemas/TopicTotals"}}, "total": {"$ref": "#/components/schemas/TopicTotals"}}},
   "TopicTotals": {"type": "object", "required": ["topics", "events", "bytes", "published"], "properties": {
     "prefix": {"type": "string"}, "topics": {"type": "integer"}, "events": {"type": "integer"}, "bytes": {"type": "integer"}, "published": {"type": "integer"}
-  }},
-  "GroupSettings": {"type": "object", "properties": {
-    "pattern": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}},
-    "from": {"type": "string", "description": "Where a new group begins: `earliest`, `latest`, a cursor or a time. An existing one stays where it is."},
-    "skip": {"type": "boolean", "description": "Add topics although the group has passed some of their events."},
-    "cursor": {"type": "string", "description": "Seek there, in the forms of `from`. It cancels all leases."},
-    "offset": {"type": "integer", "description": "The event at which to continue. It cancels all leases."},
-    "topic": {"type": "string", "description": "The topic of `offset`, if the group has several."}, "partition": {"$ref": "#/components/schemas/Partition"},
-    "max_deliveries": {"type": ["integer", "null"], "description": "After so many redeliveries, an event becomes a dead letter. Needs `dead_letter`."},
-    "dead_letter": {"type": ["string", "null"], "description": "The dead-letter topic. `null` in both members removes the limit."},
-    "order": {"enum": ["key", "topic", null], "description": "Events with the same topic and key, or with the same topic, go to one worker at a time, in order."},
-    "lanes": {"type": ["integer", "null"], "minimum": 1, "maximum": 1024, "description": "With `order`: how many leases there can be at a time; 256 by default."}
   }},
   "Group": {"type": "object", "required": ["group", "patterns", "cursor", "generation", "lag", "leases"], "properties": {
     "group": {"type": "string"}, "patterns": {"type": "array", "items": {"type": "string"}}, "cursor": {"type": "string"},

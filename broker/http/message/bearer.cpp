@@ -41,18 +41,14 @@ std::optional<std::string> token_in_basic(std::string_view encoded) {
 }  // namespace
 
 void take_url_token(Request& request) {
-  constexpr std::string_view kName = "access_token=";
-  std::string& query = request.query;
-  std::size_t begin = query.find(kName);
-  while (begin != std::string::npos && begin > 0 && query[begin - 1] != '&') { begin = query.find(kName, begin + 1); }
-  if (begin == std::string::npos) { return; }
-  const std::size_t end = std::min(query.find('&', begin), query.size());
-  const std::string token = query.substr(begin + kName.size(), end - begin - kName.size());
+  const auto parameter = std::ranges::find(request.query, "access_token", &QueryParameter::name);
+  if (parameter == request.query.end()) { return; }
+  // As it was sent: no token needs decoding, and a header cannot hold every byte.
+  const std::string token(parameter->sent().substr(parameter->sent().find('=') + 1));
   if (!is_jwt(token) && !values::token_name(token)) { return; }
-  query.erase(begin, end + 1 - begin);
+  request.query.erase(parameter);
   if (after_scheme(request.field("authorization").value_or(""), "bearer ")) { return; }
-  std::erase_if(request.fields, [](const Field& field) { return field.name == "authorization"; });
-  request.fields.push_back({"authorization", "Bearer " + token});
+  request.fields.set("authorization", "Bearer " + token);
   request.has_url_token = true;
 }
 

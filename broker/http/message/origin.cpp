@@ -104,7 +104,7 @@ bool is_of_own_origin(const Request& request, const AccessRules& rules) {
 
 void drop_foreign_cookies(Request& request, const AccessRules& rules) {
   if (!request.field("cookie") || is_of_own_origin(request, rules)) { return; }
-  std::erase_if(request.fields, [](const Field& field) { return field.name == "cookie"; });
+  request.fields.erase("cookie");
 }
 
 }  // namespace weir::broker::http

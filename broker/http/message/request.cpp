@@ -59,15 +59,53 @@ bool is_token(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](unsigned char c) { return kTokenChars[c]; });
 }
 
-std::optional<std::string_view> Request::field(std::string_view name) const {
-  const auto found = std::ranges::find(fields, name, &Field::name);
-  if (found == fields.end()) { return std::nullopt; }
-  return found->value;
+Fields::Fields(std::vector<Field> fields) {
+  for (Field& field : fields) { push_back(std::move(field)); }
+}
+
+void Fields::push_back(Field field) {
+  std::uint8_t& first = firsts_[slot_of(field.name)];
+  fields_.push_back(std::move(field));
+  if (first == 0) { first = static_cast<std::uint8_t>(std::min<std::size_t>(fields_.size(), UINT8_MAX)); }
+}
+
+void Fields::erase(std::string_view name) {
+  if (from(name).empty()) { return; }
+  std::erase_if(fields_, [name](const Field& field) { return field.name == name; });
+  *this = Fields(std::move(fields_));
+}
+
+void Fields::set(std::string_view name, std::string value) {
+  erase(name);
+  push_back({std::string(name), std::move(value)});
+}
+
+std::expected<Inputs, Failure> Request::read(InputList rows, Unknown unknown) const {
+  constexpr std::size_t kDepthMax = 3;  // as deep as what a GET returns, so that its copy is refused member by member
+  auto given = read_url(rows, unknown);
+  if (!given || std::ranges::none_of(rows, [](const InputRow& row) { return row.stands(kInBody); })) { return given; }
+  auto members = members_of_body(body, kDepthMax);
+  if (!members) { return std::unexpected(std::move(members.error())); }
+  return given->read_members(rows, *members, kInBody).transform([&given] { return *std::move(given); });
+}
+
+std::expected<Inputs, Failure> Request::read_url(InputList rows, Unknown unknown) const {
+  Inputs given;
+  return given.read_url(rows, query, unknown).transform([&given] { return std::move(given); });
+}
+
+std::optional<std::string_view> Request::peek(std::string_view name, Plus plus) const {
+  const auto found = std::ranges::find(query, name, &QueryParameter::name);
+  return found == query.end() ? std::nullopt : std::optional(found->value(plus));
+}
+
+std::string Request::target() const {
+  return query.empty() ? path : path + '?' + query_text(query);
 }
 
 std::optional<std::string> Request::list(std::string_view name) const {
   std::optional<std::string> all;
-  for (const Field& field : fields) {
+  for (const Field& field : fields.from(name)) {
     if (field.name != name) { continue; }
     if (all) { *all += ", "; }
     all = all.value_or("") + field.value;
@@ -76,7 +114,7 @@ std::optional<std::string> Request::list(std::string_view name) const {
 }
 
 bool Request::has_token(std::string_view name, std::string_view token) const {
-  for (const Field& field : fields) {
+  for (const Field& field : fields.from(name)) {
     if (field.name != name) { continue; }
     std::string_view rest = field.value;
     while (true) {

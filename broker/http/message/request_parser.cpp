@@ -62,8 +62,7 @@ std::string_view without_authority(std::string_view target, Request& request) {
   if (!equal_ignoring_case(scheme, "http") && !equal_ignoring_case(scheme, "https")) { return target; }
   target.remove_prefix(slashes + 3);
   const auto end = std::min(target.find_first_of("/?"), target.size());
-  std::erase_if(request.fields, [](const Field& field) { return field.name == "host"; });
-  request.fields.push_back({"host", std::string(target.substr(0, end))});
+  request.fields.set("host", std::string(target.substr(0, end)));
   return target.substr(end);
 }
 
@@ -79,7 +78,13 @@ Judged take_target(std::string_view target, Request& request) {
   if (!asterisk && !root && !target.starts_with('/')) { return refused(400, "the request target must begin with '/'"); }
   const auto question = target.find('?');
   request.path = root ? "/" : target.substr(0, question);
-  if (question != std::string_view::npos) { request.query = target.substr(question + 1); }
+  if (question == std::string_view::npos) { return {}; }
+  const std::string_view query = target.substr(question + 1);
+  if (parameter_count(query) > kParametersMax) {
+    return std::unexpected(
+        HeadError{400, "more than " + std::to_string(kParametersMax) + " parameters", Limit::request_field});
+  }
+  request.query = split_query(query);
   return {};
 }
 
@@ -102,9 +107,7 @@ Judged judge_fields(Request& request) {
   if (!host && request.version == Version::http_1_1) { return refused(400, "no Host header"); }
   if (host && !is_host(*host)) { return refused(400, "the Host header is not host[:port]"); }
   // RFC 9110 §10.1.1: Expect is ignored in HTTP/1.0.
-  if (request.version == Version::http_1_0) {
-    std::erase_if(request.fields, [](const Field& field) { return field.name == "expect"; });
-  }
+  if (request.version == Version::http_1_0) { request.fields.erase("expect"); }
   const auto expect = request.field("expect");
   if (expect && !equal_ignoring_case(*expect, "100-continue")) {
     return refused(417, "Expect can only be 100-continue");
@@ -242,7 +245,7 @@ void RequestParser::on_request_impl(beast_http::verb /*verb*/, View method, View
   request_.method = http::parse_method(request_.method_text);
   request_.version = version == 11 ? Version::http_1_1 : Version::http_1_0;
   request_.fields.reserve(kFieldsUsual);
-  target_ = target;
+  target_ = {target.data(), target.size()};
 }
 
 void RequestParser::on_field_impl(beast_http::field /*field*/, View name, View value, Code& code) {

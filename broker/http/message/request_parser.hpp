@@ -79,8 +79,8 @@ class RequestParser final : private boost::beast::http::basic_parser<true> {
   const HeadLimits limits_;
   std::size_t body_bytes_max_ = 0;
   Request request_;
-  std::string target_;
-  int empty_lines_ = 0;  ///< before the head
+  std::string_view target_;  ///< in the head, while parse() runs
+  int empty_lines_ = 0;      ///< before the head
   bool has_head_ = false;
   std::optional<HeadError> refusal_;  ///< why a callback stopped the parser
 };

@@ -1,6 +1,4 @@
 // GET /v1/backup: streams everything that this node had applied when the request was answered (wire/README.md).
-#include "broker/http/routes/backup_route.hpp"
-
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -12,8 +10,9 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/connection/body_writer.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "values/typed.hpp"
 
@@ -29,6 +28,9 @@ constexpr std::uint64_t kBackupsMax = 2;
 constexpr std::size_t kPartBytes = std::size_t{1} << 20U;
 /// An erasure takes a step this often.
 constexpr std::chrono::milliseconds kHoldRetryPause{200};
+
+constexpr auto kRefer =
+    in::flag("refer", "Leave out the events that are only in the bucket.").like("false").otherwise(false);
 
 /// Holds one of the kBackupsMax places for as long as it lives.
 class BackupPlace {
@@ -167,12 +169,7 @@ asio::awaitable<bool> write_backup(std::shared_ptr<Backup> backup, storage::Snap
 }
 
 Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
-  const auto query = Query::parse(request->query, {"timeout", "refer"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto refers = values::parse_bool(query->get("refer").value_or("false"));
-  if (!refers) { co_return to_response(bad_request("refer must be true or false")); }
-  const auto timeout_ms = parse_timeout(query->get("timeout"), connection->thread().limits().publish_timeout_ms);
-  if (!timeout_ms) { co_return to_response(timeout_ms.error()); }
+  const bool refers = request->inputs[kRefer];
   const BackupPlace place(connection->http().metrics().backups_open);
   if (!place.taken()) {
     co_return to_response(overloaded("this node is writing " + std::to_string(kBackupsMax) +
@@ -183,16 +180,16 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
   if (!confirmed) { co_return to_response(confirmed.error()); }
   Gateway& gateway = connection->thread().gateway();
   // Otherwise the entries behind the snapshot would be packed and removed while it is sent.
-  auto hold = co_await wait_for_hold(connection->thread_ptr(), *timeout_ms);
+  auto hold = co_await wait_for_hold(connection->thread_ptr(), timeout_ms_of(*request, connection->thread()));
   if (hold == nullptr) {
     co_return to_response(overloaded("this node is erasing deleted events; ask another node, or try again later"));
   }
   std::expected<EvictedPacks, Failure> evicted;
-  if (!*refers) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
+  if (!refers) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   // Read the snapshot first: the state applied when the head is taken then includes it.
   auto snapshot = co_await gateway.call(&Backups::read_snapshot, 0U, 0U, kPartBytes);
   if (!snapshot) { co_return to_response(unfit("the newest snapshot cannot be read: " + snapshot.error().text)); }
-  if (!*refers && evicted) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
+  if (!refers && evicted) { evicted = co_await with_evicted(connection->thread_ptr(), *evicted); }
   if (!evicted) { co_return to_response(evicted.error()); }
   auto head = co_await gateway.call(&Backups::head);
   if (!head) { co_return to_response(unfit(std::move(head.error()))); }
@@ -214,9 +211,9 @@ Answer backup_route(std::shared_ptr<Connection> connection, SharedRequest reques
 
 constexpr Operation kBackupOperation{
     .handle = backup_route,
+    .inputs = {in::kTimeout, kRefer, in::kConsistency},
     .description = R"json({
   "summary": "Download a consistent copy of everything",
-  "parameters": ["timeout", "refer"],
   "headers": ["Weir-Epoch", "Weir-Applied"],
   "responses": {"200": {"description": "A stream for `weir restore`.", "content": {"application/octet-stream": {"schema": {"type": "string"}}}}}
 })json",

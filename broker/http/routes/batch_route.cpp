@@ -1,6 +1,4 @@
 // Batches: events of several topics, with commits and expectations (docs/api/publishing.md#batches).
-#include "broker/http/routes/batch_route.hpp"
-
 #include <utility>
 
 #include "broker/http/api/answers.hpp"
@@ -9,6 +7,7 @@
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/known_ids.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/access/rights.hpp"
 #include "broker/service/session/authentication.hpp"
@@ -36,7 +35,7 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
   const auto& thread = connection->thread_ptr();
   if (!thread->credentials().are_complete()) {
     // This node has just started, and may not know the epoch of cursors yet.
-    const std::uint32_t timeout_ms = timeout_in(request->query, thread->limits().publish_timeout_ms);
+    const std::uint32_t timeout_ms = early_timeout_ms(*request, *thread);
     const Decision learnt = co_await learn_tokens(thread, timeout_ms);
     if (!learnt) { co_return to_response(learnt.error()); }
   }
@@ -83,11 +82,12 @@ Answer batch_route(std::shared_ptr<Connection> connection, SharedRequest request
 
 constexpr Operation kBatchOperation{
     .handle = batch_route,
+    .inputs = kBatchInputs,
+    .reading = Reading::by_handler,
     .description = R"json({
   "summary": "Store events of several topics and commit groups, all or nothing",
   "description": "With `atomic=false`, each event succeeds or fails by itself, and the body has only `publish`.",
-  "parameters": ["idempotency_key", "source", "key", "timeout", "atomic", "copy", "if_known", "delay", "deliver_at", "last", "ttl", "replace", "next", "next_lease", "claim_id", "max_bytes", "data", "id_header", "key_header"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Batch"}, "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]}}}},
+  "example": {"publish": [{"topic": "invoices", "id": "i-1", "data": {"n": 1}}]},
   "headers": ["Weir-Durability"],
   "responses": {
     "200": {"description": "Stored before, or nothing but a commit. With `atomic=false`: a result or a problem for each event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/BatchResult"}}}},

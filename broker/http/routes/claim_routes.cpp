@@ -4,6 +4,7 @@
 
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/group_answers.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/wall_clock.hpp"
 
@@ -20,7 +21,7 @@ Claimant claimant_of(const std::shared_ptr<Connection>& connection, std::shared_
 Answer group_claim_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto status = co_await connection->thread().status();
   const auto asked =
-      parse_claim(*request, std::move(group), lineage_of(*status), connection->thread().limits(), wall_clock_ms());
+      claim_of(std::move(group), request->inputs, lineage_of(*status), connection->thread().limits(), wall_clock_ms());
   if (!asked) { co_return to_response(asked.error()); }
   Claimant claimant = claimant_of(connection, std::shared_ptr<Signal>(connection, &connection->interrupted()));
   ClaimRequest claim = *asked;
@@ -37,7 +38,7 @@ Answer group_claim_route(std::shared_ptr<Connection> connection, SharedRequest r
 }
 
 Answer group_replay_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
-  auto asked = parse_replay(*request, group, connection->thread().limits());
+  auto asked = replay_of(group, request->inputs, connection->thread().limits());
   if (!asked) { co_return to_response(asked.error()); }
   const auto replayed = co_await replay_letters(connection->session(), *std::move(asked));
   if (!replayed) { co_return to_response(replayed.error()); }
@@ -61,9 +62,9 @@ Answer with_next(std::shared_ptr<Connection> connection, Response response, Clai
 
 constexpr Operation kGroupClaimOperation{
     .handle = group_claim_route,
+    .inputs = kClaimInputs,
     .description = R"json({
   "summary": "Take events to work on, for a limited time",
-  "parameters": ["claim_topic", "from", "order", "lanes", "max", "max_bytes", "lease", "wait", "claim_id", "timeout", "data"],
   "responses": {
     "200": {"description": "Commit `cursor` with `lease` when the events are done.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Claim"}}}},
     "204": {"description": "There is nothing to do."}
@@ -74,9 +75,9 @@ constexpr Operation kGroupClaimOperation{
 
 constexpr Operation kGroupReplayOperation{
     .handle = group_replay_route,
+    .inputs = kReplayInputs,
     .description = R"json({
   "summary": "Hand a group's dead letters to that group again, each once",
-  "parameters": ["replay_from", "replay_until", "replay_partition", "replay_topic", "replay_key", "replay_reason", "dry_run", "timeout"],
   "responses": {"200": {"description": "Repeat with `from=next` and `until` until `next` is null.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Replayed"}}}}},
   "problems": [404, 409, 504, 507]
 })json",

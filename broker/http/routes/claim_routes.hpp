@@ -7,9 +7,6 @@
 
 namespace weir::broker::http {
 
-extern const Operation kGroupClaimOperation;
-extern const Operation kGroupReplayOperation;
-
 /// Adds `next` to the response to a commit that has succeeded.
 [[nodiscard]] Answer with_next(std::shared_ptr<Connection> connection, Response response, ClaimQuery next);
 

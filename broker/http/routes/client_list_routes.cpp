@@ -1,14 +1,14 @@
-#include "broker/http/routes/client_list_routes.hpp"
-
+// Lists the connections of clients, and closes one (docs/api/cluster.md#who-is-connected).
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "broker/core/names/topic.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/leader_route.hpp"
 #include "broker/http/routes/member_call.hpp"
 #include "broker/http/routes/member_request.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/runtime/time_text.hpp"
@@ -41,6 +41,16 @@ constexpr std::array<std::pair<std::string_view, ConnectionOrder>, 8> kConnectio
      {"bytes_out", ConnectionOrder::bytes_out},
      {"behind", ConnectionOrder::behind}}};
 
+constexpr auto kPrincipal =
+    in::text("principal", "jwt:ann", "A token's name or source, or a user's name: `jwt:` and the subject.");
+constexpr auto kReceivedTopic = in::text("topic", "orders", "Only those that would get this topic's events.");
+constexpr auto kConnectionsSort = in::choice("sort", "id events events_in events_out bytes bytes_in bytes_out behind",
+                                             "By id, or the greatest first.")
+                                      .like("behind");
+constexpr auto kConnectionsLimit = in::page_size(kListedConnectionsMax).otherwise(100);
+constexpr auto kConnectionsAfter = in::page_start("after", "0.n1-1798761600000042");
+constexpr auto kOfAllMembers = in::flag("all", "Ask every member.").otherwise(false);
+
 struct ConnectionsAsked {
   ConnectionQuery query;
   bool is_of_all = false;
@@ -67,34 +77,26 @@ std::optional<ConnectionRank> parse_rank(std::string_view text) {
 }
 
 std::expected<ConnectionsAsked, Failure> parse_connections(const Request& request) {
-  const auto query = Query::parse(request.query, {"principal", "topic", "sort", "limit", "after", "all"});
-  if (!query) { return refuse(query.error()); }
+  const Inputs& given = request.inputs;
   ConnectionsAsked asked;
-  if (const auto principal = query->get("principal")) {
+  if (const auto principal = given[kPrincipal]) {
     asked.query.principal = principal->starts_with(values::kUserPrefix)
                                 ? values::user_name(values::subject_of(*principal))
                                 : std::string(values::bare_token_name(*principal));
   }
-  if (const auto topic = query->get("topic")) {
+  if (const auto topic = given[kReceivedTopic]) {
     if (const auto checked = check_topic(*topic); !checked) { return refuse("topic: " + checked.error()); }
     asked.query.topic = *topic;
   }
-  const auto* const order = std::ranges::find(kConnectionOrders, query->get("sort").value_or("id"),
+  const auto* const order = std::ranges::find(kConnectionOrders, given[kConnectionsSort].value_or("id"),
                                               &std::pair<std::string_view, ConnectionOrder>::first);
-  if (order == kConnectionOrders.end()) {
-    return refuse("sort must be id, events, events_in, events_out, bytes, bytes_in, bytes_out or behind");
-  }
   asked.query.order = order->second;
-  const std::uint64_t limit = parse_unsigned(query->get("limit").value_or("100")).value_or(0);
-  if (limit == 0 || limit > kListedConnectionsMax) { return refuse("limit must be a number from 1 to 1000"); }
-  asked.query.count_max = limit;
-  if (const auto after = query->get("after")) {
+  asked.query.count_max = given[kConnectionsLimit];
+  if (const auto after = given[kConnectionsAfter]) {
     asked.query.after = parse_rank(*after);
-    if (!asked.query.after) { return refuse("after must be the `cursor` of a row, or the `next` of a page"); }
+    if (!asked.query.after) { return invalid_value("after", "the `cursor` of a row, or the `next` of a page"); }
   }
-  const auto all = values::parse_bool(query->get("all").value_or("false"));
-  if (!all) { return refuse("all must be " + all.error()); }
-  asked.is_of_all = *all && !request.field(kForwardedBy);
+  asked.is_of_all = given[kOfAllMembers] && !request.field(kForwardedBy);
   return asked;
 }
 
@@ -196,8 +198,7 @@ Answer connections_route(std::shared_ptr<Connection> connection, SharedRequest r
   const ConnectionPage own = co_await list_connections(thread, query);
   std::vector<MemberResponse> others;
   if (asked->is_of_all) {
-    const MemberRequest same{"GET", request->path + '?' + request->query, credentials_of(*request),
-                             kConnectionsTimeout};
+    const MemberRequest same{"GET", request->target(), credentials_of(*request), kConnectionsTimeout};
     others = co_await request_members(thread, status, same);
   }
   auto write = [&] {
@@ -215,7 +216,6 @@ Answer connections_route(std::shared_ptr<Connection> connection, SharedRequest r
 
 Answer connection_close_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string id) {
   const auto& thread = connection->thread_ptr();
-  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
   const std::size_t dash = id.rfind('-');
   const auto number = dash == std::string::npos || dash == 0 ? std::nullopt : parse_unsigned(id.substr(dash + 1));
   if (!number) { co_return to_response(bad_request("a connection's id is like n1-1798761600000042; list them first")); }
@@ -240,9 +240,9 @@ Answer connection_close_route(std::shared_ptr<Connection> connection, SharedRequ
 
 constexpr Operation kConnectionsOperation{
     .handle = connections_route,
+    .inputs = {kPrincipal, kReceivedTopic, kConnectionsSort, kConnectionsLimit, kConnectionsAfter, kOfAllMembers},
     .description = R"json({
   "summary": "List the connections of clients, in all protocols",
-  "parameters": ["principal", "receives_topic", "connections_sort", "page_limit", "connections_after", "all_connections"],
   "responses": {"200": {"description": "One page.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Connections"}}}}}
 })json",
 };

@@ -1,13 +1,13 @@
-#include "broker/http/routes/cluster_routes.hpp"
-
+// What a node reports of itself and its cluster (docs/api/cluster.md).
 #include <algorithm>
 #include <utility>
 
 #include "broker/core/features/admin/admin.hpp"
 #include "broker/http/api/answers.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/member_call.hpp"
 #include "broker/http/routes/member_figures.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/clock.hpp"
 #include "broker/service/metrics/scrape.hpp"
@@ -17,35 +17,25 @@ namespace weir::broker::http {
 
 namespace {
 
-constexpr std::uint32_t kLogLimitDefault = 50;
-constexpr std::uint32_t kLogLimitMax = 1000;
+constexpr auto kWithMembers = in::flag("all", "Ask the other members for their own figures.").otherwise(false);
+constexpr auto kLogFrom = in::number("from", {}, "1", "A log index. Without it: the last entries.").otherwise(0);
+constexpr auto kLogLimit =
+    in::number<std::uint32_t>("limit", {1, 1000}, "10", "The most entries.").with(kCapped).otherwise(50);
 
 Answer cluster_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"all"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto all = values::parse_bool(query->get("all").value_or("false"));
-  if (!all) { co_return to_response(bad_request("all must be " + all.error())); }
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   const Counters counters = co_await thread->gateway().counters();
   std::string own = cluster_json(status, counters);
-  if (!*all) { co_return json_response(std::move(own)); }
+  if (!request->inputs[kWithMembers]) { co_return json_response(std::move(own)); }
   const std::vector<std::string> others = co_await ask_members(thread, status, credentials_of(*request));
   co_return json_response(with_member_figures(own, others));
 }
 
 Answer raft_log_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"from", "limit"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto from = parse_unsigned(query->get("from").value_or("0"));
-  const auto limit = parse_unsigned(query->get("limit").value_or(std::to_string(kLogLimitDefault)));
-  if (!from || !limit || *limit == 0) {
-    co_return to_response(bad_request("from must be a log index (default: the last entries), limit a count from 1 to " +
-                                      std::to_string(kLogLimitMax)));
-  }
-  const auto count = static_cast<std::uint32_t>(std::min<std::uint64_t>(*limit, kLogLimitMax));
-  const auto outline = co_await thread->gateway().call(&Admin::log_outline, raft::Index{*from}, count);
+  const raft::Index from{request->inputs[kLogFrom]};
+  const auto outline = co_await thread->gateway().call(&Admin::log_outline, from, request->inputs[kLogLimit]);
   if (!outline) { co_return to_response(failure_of(outline.error())); }
   const auto status = co_await thread->status();
   co_return json_response(raft_log_json(*status, *outline));
@@ -117,24 +107,25 @@ Answer health_route(std::shared_ptr<Connection> /*connection*/, SharedRequest /*
 
 constexpr Operation kClusterOperation{
     .handle = cluster_route,
+    .inputs = {kWithMembers},
     .description = R"json({
   "summary": "Show the cluster as this node sees it",
-  "parameters": ["all_members"],
   "responses": {"200": {"description": "Roles, terms and indexes.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Cluster"}}}}}
 })json",
 };
 
 constexpr Operation kRaftLogOperation{
     .handle = raft_log_route,
+    .inputs = {kLogFrom, kLogLimit},
     .description = R"json({
   "summary": "Show entries of this node's Raft log, without payloads",
-  "parameters": ["log_from", "log_limit"],
   "responses": {"200": {"description": "Outlines of log entries.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/RaftLog"}}}}}
 })json",
 };
 
 constexpr Operation kHealthzOperation{
     .handle = health_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Is the process alive?",
   "responses": {"200": {"description": "Yes.", "content": {"text/plain": {"schema": {"type": "string"}}}}}
@@ -143,6 +134,7 @@ constexpr Operation kHealthzOperation{
 
 constexpr Operation kReadyzOperation{
     .handle = ready_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Can this node serve clients?",
   "description": "Without a token, the response has the same status and no details.",
@@ -152,6 +144,7 @@ constexpr Operation kReadyzOperation{
 
 constexpr Operation kMetricsOperation{
     .handle = metrics_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Metrics for Prometheus",
   "responses": {"200": {"description": "The text format.", "content": {"text/plain": {"schema": {"type": "string"}}}}}

@@ -11,7 +11,7 @@
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/read/cursor.hpp"
 #include "broker/service/session/barrier.hpp"
-#include "values/percent.hpp"
+#include "values/typed.hpp"
 
 namespace weir::broker::http {
 
@@ -21,13 +21,6 @@ namespace {
 constexpr std::string_view kMinCursorHeader = "weir-min-cursor";
 /// A healthy follower is one message behind. After this time, the client is better served by another member.
 constexpr std::uint32_t kFollowerWaitMs = 1000;
-
-/// The decoded value of a parameter that the handler may not know. `part`: as query_part() returns it.
-std::optional<std::string> value_in(std::string_view part) {
-  if (part.empty()) { return std::nullopt; }
-  const std::string_view sent = part.substr(part.find('=') + 1);
-  return values::percent_decoded(sent).value_or(std::string(sent));
-}
 
 boost::asio::awaitable<Decision> await_min_cursor(std::shared_ptr<NetThread> thread, Cursor cursor) {
   const auto status = co_await thread->status();
@@ -42,20 +35,14 @@ boost::asio::awaitable<Decision> await_min_cursor(std::shared_ptr<NetThread> thr
 }  // namespace
 
 boost::asio::awaitable<std::optional<Response>> admit_read(std::shared_ptr<Connection> connection,
-                                                           std::shared_ptr<Request> request, const Route* route) {
-  const std::string_view part = query_part(request->query, "consistency=");
-  const auto consistency = parse_consistency(value_in(part).value_or("linear"));
-  if (!consistency) { co_return to_response(consistency.error()); }
-  if (route->is(kReadsState) && !part.empty()) {
-    request->query.erase(static_cast<std::size_t>(part.data() - request->query.data()), part.size());
-  }
+                                                           std::shared_ptr<Request> request) {
   const auto min_cursor_text = request->field(kMinCursorHeader);
   const auto min_cursor = min_cursor_text ? parse_cursor(*min_cursor_text) : std::nullopt;
   if (min_cursor_text && !min_cursor) {
     co_return to_response(bad_request("Weir-Min-Cursor is not a cursor that weir has issued"));
   }
   // The barrier covers every cursor that was issued.
-  if (*consistency == Consistency::linear) { co_return std::nullopt; }
+  if (values::word(request->peek(in::kConsistency.name).value_or("")) != "stale") { co_return std::nullopt; }
   const std::shared_ptr<NetThread> thread = connection->thread_ptr();
   if (min_cursor) {
     const Decision reached = co_await await_min_cursor(thread, *min_cursor);
@@ -69,11 +56,9 @@ boost::asio::awaitable<std::optional<Response>> admit_read(std::shared_ptr<Conne
 
 boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<Connection> connection, SharedRequest request) {
   const std::shared_ptr<NetThread> thread = connection->thread_ptr();
-  const auto timeout_ms =
-      parse_timeout(value_in(query_part(request->query, "timeout=")), thread->limits().publish_timeout_ms);
-  if (!timeout_ms) { co_return std::unexpected(timeout_ms.error()); }
+  const std::uint32_t timeout_ms = timeout_ms_of(*request, *thread);
   auto waiting =
-      request->accepts_stale ? await_first_catch_up(thread, *timeout_ms) : pass_read_barrier(thread, *timeout_ms);
+      request->accepts_stale ? await_first_catch_up(thread, timeout_ms) : pass_read_barrier(thread, timeout_ms);
   Decision decision = co_await std::move(waiting);
   // What was applied meanwhile may have had the first token, or the end of this one.
   if (decision && !connection->visitor().is_admitted()) { co_return std::unexpected(connection->visitor().refusal()); }

@@ -12,10 +12,9 @@
 namespace weir::broker::http {
 
 /// For the routes with kReadsEvents or kReadsState; empty if the handler may run. Sets Request::accepts_stale and
-/// is_stale, and for kReadsState takes `consistency` out of the query.
+/// is_stale.
 [[nodiscard]] boost::asio::awaitable<std::optional<Response>> admit_read(std::shared_ptr<Connection> connection,
-                                                                         std::shared_ptr<Request> request,
-                                                                         const Route* route);
+                                                                         std::shared_ptr<Request> request);
 
 /// A handler with kReadsState calls this once it has checked its input, and before it looks at this node's state.
 [[nodiscard]] boost::asio::awaitable<Decision> confirm_read(std::shared_ptr<Connection> connection,

@@ -1,12 +1,11 @@
 // The console: the files of broker/console/, compiled in. They use only this broker's own routes.
-#include "broker/http/routes/console.hpp"
-
 #include <algorithm>
 #include <array>
 #include <string_view>
 
 #include "broker/http/api/problem.hpp"
 #include "broker/http/message/loopback_alias.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 
 namespace weir::broker::http {
@@ -97,6 +96,7 @@ Answer playground_route(std::shared_ptr<Connection> connection, SharedRequest re
 
 constexpr Operation kRootOperation{
     .handle = root_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Redirects to the console",
   "headers": ["Location"],
@@ -106,6 +106,7 @@ constexpr Operation kRootOperation{
 
 constexpr Operation kPlaygroundOperation{
     .handle = playground_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Where the playground of `weir dev` is",
   "responses": {"200": {"description": "Its address and secret. The address is null without a playground, and for a token that is no admin's. `dev` marks a node of `weir dev` without a playground.", "content": {"application/json": {"schema": {"type": "object"}}}}}
@@ -114,9 +115,10 @@ constexpr Operation kPlaygroundOperation{
 
 constexpr Operation kConsoleOperation{
     .handle = console_route,
+    .inputs = {in::header("If-None-Match", R"("0")", "The ETag of a cached copy.")},
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "The console",
-  "parameters": ["if_changed"],
   "headers": ["ETag"],
   "responses": {"304": {"description": "The cached copy is current."}, "200": {"description": "Its page, style or script.", "content": {"text/html": {"schema": {"type": "string"}}, "text/css": {"schema": {"type": "string"}}, "text/javascript": {"schema": {"type": "string"}}}}},
   "problems": [404]

@@ -1,5 +1,4 @@
-#include "broker/http/routes/event_removal_route.hpp"
-
+// DELETE /v1/events/{topic} (docs/api/topics.md#removing-events). Runs on the connection's net thread.
 #include <algorithm>
 #include <ranges>
 #include <string>
@@ -12,7 +11,8 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/api/record_fields.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -24,6 +24,13 @@
 namespace weir::broker::http {
 
 namespace {
+
+constexpr auto kRemovedOffset = in::number("offset", {}, "0", "Remove the event at this offset.");
+constexpr auto kKeepCurrent =
+    in::flag("keep_current",
+             "List the keys whose latest event must stay, and remove the other events, instead of responding with 409.")
+        .otherwise(false);
+constexpr auto kRemovalAfter = in::page_start("after", "e22qpnbaw.0.1");
 
 /// How many numbers follow the epoch tells the stage: `AFTER.LAST` for originals, one more for delayed events, and
 /// `AFTER.LAST.FROM.TO.PLACE.IS_LAST` for copies. PLACE is counted from 1.
@@ -60,19 +67,16 @@ namespace {
   return removal_cursor_text(cursor) == text ? std::optional(cursor) : std::nullopt;
 }
 
-[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_offset(const Query& query, const Pattern& topic) {
+[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_offset(const Inputs& given, const Pattern& topic) {
   if (!topic.is_topic()) { return refuse("offsets count within one topic; name it without a wildcard"); }
-  const auto offset = parse_unsigned(*query.get("offset"));
-  if (!offset) { return refuse("offset must be a whole number; name its partition by partition="); }
-  const auto partition = parse_partition(query.get("partition").value_or("0"));
-  if (!partition) { return refuse(partition.error()); }
-  return RemovalQuery{.topic = topic.text(), .events = RemovalQuery::ByOffset{Offset{*offset}, *partition}};
+  const RemovalQuery::ByOffset place{Offset{*given[kRemovedOffset]}, given[in::kPartition].value_or(0)};
+  return RemovalQuery{.topic = topic.text(), .events = place};
 }
 
 /// An empty value is what an unset variable of a script gives, and would select events that nobody has meant.
-[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_filter(const Query& query, const Pattern& topics,
+[[nodiscard]] std::expected<RemovalQuery, Failure> removal_by_filter(const Inputs& given, const Pattern& topics,
                                                                      EventFilter filter) {
-  if (query.get("partition")) { return refuse("partition goes with offset; a filter covers all partitions"); }
+  if (given.has(in::kPartition)) { return refuse("partition goes with offset; a filter covers all partitions"); }
   if (filter.keys.contains("")) { return refuse("key must not be empty; remove an event without a key by its offset"); }
   const auto has_empty_value = [](const EventFilter::Headers::value_type& header) {
     return header.second.contains("");
@@ -92,30 +96,24 @@ struct AskedRemoval {
                                                                        const HttpLimits& limits) {
   const auto topics = Pattern::parse(topic);
   if (!topics) { return refuse(topics.error()); }
-  const auto query = Query::parse(
-      request.query, {"offset", "partition", "key", "header", "source", "keep_current", "after", "dry_run", "timeout"},
-      {"key", "header", "source"});
-  if (!query) { return refuse(query.error()); }
-  auto filter = parse_filter(filter_terms(*query));
-  if (!filter) { return refuse(std::move(filter.error())); }
-  if (query->get("offset").has_value() != filter->is_empty()) {
+  const Inputs& given = request.inputs;
+  auto filter = filter_of(given);
+  if (!filter) { return std::unexpected(std::move(filter.error())); }
+  if (given.has(kRemovedOffset) != filter->is_empty()) {
     return refuse("name the events to remove by either offset or key, header and source");
   }
-  const auto options = change_options(*query, limits);
-  if (!options) { return std::unexpected(options.error()); }
-  const auto keeps_current = values::parse_bool(query->get("keep_current").value_or("false"));
-  if (!keeps_current) { return refuse("keep_current must be " + keeps_current.error()); }
   auto events =
-      filter->is_empty() ? removal_by_offset(*query, *topics) : removal_by_filter(*query, *topics, *std::move(filter));
+      filter->is_empty() ? removal_by_offset(given, *topics) : removal_by_filter(given, *topics, *std::move(filter));
   if (!events) { return std::unexpected(std::move(events.error())); }
-  events->is_dry_run = options->is_dry_run;
-  if (const auto after = query->get("after")) {
+  events->is_dry_run = given[in::kDryRun];
+  if (const auto after = given[kRemovalAfter]) {
     events->rest = parse_removal_cursor(*after);
-    if (!events->rest) { return refuse("after must be the `next` of this route's last response"); }
+    if (!events->rest) { return invalid_value("after", "the `next` of this route's last response"); }
   }
-  return AskedRemoval{
-      .request = {.query = *std::move(events), .timeout_ms = options->timeout_ms, .keeps_current = *keeps_current},
-      .lacks_partition = query->get("offset") && !query->get("partition")};
+  return AskedRemoval{.request = {.query = *std::move(events),
+                                  .timeout_ms = timeout_ms_of(given, limits),
+                                  .keeps_current = given[kKeepCurrent]},
+                      .lacks_partition = given.has(kRemovedOffset) && !given.has(in::kPartition)};
 }
 
 [[nodiscard]] std::string current_keys_json(const std::vector<CurrentKey>& keys) {
@@ -170,10 +168,12 @@ Answer events_remove_route(std::shared_ptr<Connection> connection, SharedRequest
 
 constexpr Operation kEventsRemoveOperation{
     .handle = events_remove_route,
+    .inputs = {kRemovedOffset, in::kPartition, in::kKeys.like("ann"), in::kHeaders.like("subject:ann"),
+               in::kSources.like("ann"), kKeepCurrent, kRemovalAfter,
+               in::kDryRun.about("Count the events and remove none.").like("true"), in::kTimeout},
     .description = R"json({
   "summary": "Remove an event, or the events that a filter selects",
   "description": "Takes either `offset`, or a filter and then also a pattern. Dead letters, replayed copies and delayed events go too. Repeat it with `after` while the response has `next`. A compacted topic keeps the latest event of each key.",
-  "parameters": ["removal_offset", "removal_partition", "removal_key", "removal_header", "removal_source", "removal_keep_current", "removal_after", "removal_dry_run", "timeout"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "How many events and copies were removed. Both are 0 if none was left.", "content": {"application/json": {"schema": {"type": "object", "required": ["topic", "removed", "copies"], "properties": {"topic": {"type": "string"}, "removed": {"type": "integer"}, "copies": {"type": "integer"},
     "current": {"type": "array", "items": {"type": "object", "required": ["topic"], "properties": {"topic": {"type": "string"}, "key": {"type": "string"}, "key_base64": {"$ref": "#/components/schemas/KeyBytes"}}}},

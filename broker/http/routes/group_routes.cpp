@@ -1,7 +1,5 @@
 // Consumer groups: lists, shows, creates, changes and removes them, and commits, renews and gives back leases
 // (docs/design/groups.md).
-#include "broker/http/routes/group_routes.hpp"
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
@@ -18,9 +16,10 @@
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/read_query.hpp"
 #include "broker/http/api/record_fields.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/claim_routes.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/runtime/hop.hpp"
@@ -82,13 +81,6 @@ Answer declare_group(std::shared_ptr<Connection> connection, GroupDeclaration as
       co_return co_await respond_to_change(connection, plan->change, written, asked.timeout_ms, Then::barrier);
     }
   }
-}
-
-/// `timeout=` of a request that names a lease or a waiting event. Its other parameters were checked before.
-std::expected<std::uint32_t, Failure> lease_timeout(const Request& request, const NetThread& thread) {
-  const auto query = Query::parse(request.query, {"cursor", "lease", "for", "delay", "reason", "count", "timeout",
-                                                  "next", "next_lease", "claim_id", "max_bytes", "data", "action"});
-  return parse_timeout(query ? query->get("timeout") : std::nullopt, thread.limits().publish_timeout_ms);
 }
 
 /// The topic of the event at which a group is to continue.
@@ -167,14 +159,9 @@ asio::awaitable<std::expected<wire::GroupChange, Failure>> change_of(std::shared
 }
 
 /// Commits, renews or gives back, whatever `asked` says.
-Answer change_lease(std::shared_ptr<Connection> connection, SharedRequest request,
-                    std::expected<wire::GroupChange, Failure> asked) {
-  const auto& thread = connection->thread_ptr();
+Answer change_lease(std::shared_ptr<Connection> connection, SharedRequest request, AskedChange asked) {
   if (!asked) { co_return to_response(asked.error()); }
-  const auto timeout = lease_timeout(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  Response response = co_await change(connection, *std::move(asked), *timeout, Then::answer);
-  co_return response;
+  co_return co_await change(connection, *std::move(asked), timeout_ms_of(*request, connection->thread()), Then::answer);
 }
 
 /// Only Kafka's groups can have a name that check_group() refuses.
@@ -200,7 +187,6 @@ Answer remove_kafka_group(std::shared_ptr<Connection> connection, std::string na
 
 Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery visible{.includes = [caller = request->caller](std::string_view name) {
@@ -215,7 +201,6 @@ Answer groups_route(std::shared_ptr<Connection> connection, SharedRequest reques
 
 Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
-  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const GroupQuery only{.from = group, .last = group};
@@ -231,68 +216,65 @@ Answer group_route(std::shared_ptr<Connection> connection, SharedRequest request
 
 Answer group_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"timeout", "dry_run"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto options = change_options(*query, thread->limits());
-  if (!options) { co_return to_response(options.error()); }
+  const ChangeOptions options = change_options(*request, *thread);
   const auto status = co_await thread->status();
-  auto put = parse_group_put(*request, std::move(group), lineage_of(*status), wall_clock_ms());
+  auto put = group_put_of(std::move(group), *request, lineage_of(*status), wall_clock_ms());
   if (!put) { co_return to_response(put.error()); }
   if (const auto decision = authorize(request->caller, put->change); !decision) {
     co_return to_response(decision.error());
   }
-  auto asked = co_await change_of(thread, *put, request->caller, options->timeout_ms);
+  auto asked = co_await change_of(thread, *put, request->caller, options.timeout_ms);
   if (!asked) { co_return to_response(asked.error()); }
   const GroupDeclaration declaration{.change = *std::move(asked),
                                      .skips = put->skips,
-                                     .is_dry_run = options->is_dry_run,
-                                     .timeout_ms = options->timeout_ms};
+                                     .is_dry_run = options.is_dry_run,
+                                     .timeout_ms = options.timeout_ms};
   co_return co_await declare_group(connection, declaration);
 }
 
 Answer group_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
+  const std::uint32_t timeout_ms = timeout_ms_of(*request, *thread);
   Response response{.status = 404};
   if (check_group(group)) {
     wire::GroupChange asked{.group = group, .action = wire::GroupAction::remove};
-    response = co_await change(connection, std::move(asked), *timeout, Then::barrier);
+    response = co_await change(connection, std::move(asked), timeout_ms, Then::barrier);
   }
-  if (response.status == 404) { response = co_await remove_kafka_group(connection, group, *timeout); }
+  if (response.status == 404) { response = co_await remove_kafka_group(connection, group, timeout_ms); }
   co_return response;
 }
 
 Answer group_commit_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto status = co_await thread->status();
-  auto asked = parse_group_commit(*request, std::move(group), lineage_of(*status), thread->limits());
+  const AskedChange asked = commit_of(std::move(group), request->inputs, lineage_of(*status));
   if (!asked) { co_return to_response(asked.error()); }
-  Response response = co_await change_lease(connection, request, std::move(asked->change));
-  if (asked->next) { response = co_await with_next(connection, std::move(response), *std::move(asked->next)); }
+  const auto next = next_of({*asked}, request->inputs, thread->limits());
+  if (!next) { co_return to_response(next.error()); }
+  Response response = co_await change_lease(connection, request, asked);
+  if (*next) { response = co_await with_next(connection, std::move(response), **next); }
   co_return response;
 }
 
 Answer group_renew_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
-  auto asked = parse_group_renew(*request, std::move(group));
+  auto asked = renewal_of(std::move(group), request->inputs);
   return change_lease(std::move(connection), std::move(request), std::move(asked));
 }
 
 Answer group_nack_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
-  auto asked = parse_group_nack(*request, std::move(group));
+  auto asked = nack_of(std::move(group), request->inputs);
   return change_lease(std::move(connection), std::move(request), std::move(asked));
 }
 
 Answer group_waiting_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string group) {
   const auto& thread = connection->thread_ptr();
   const auto status = co_await thread->status();
-  const auto asked = parse_group_waiting(*request, std::move(group), lineage_of(*status));
+  const auto asked = resolution_of(std::move(group), request->inputs, lineage_of(*status));
   if (!asked) { co_return to_response(asked.error()); }
-  const auto timeout = lease_timeout(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto plan = co_await plan_resolution(thread, *asked, *timeout);
+  const std::uint32_t timeout_ms = timeout_ms_of(*request, *thread);
+  const auto plan = co_await plan_resolution(thread, *asked, timeout_ms);
   if (!plan) { co_return to_response(plan.error()); }
-  const Written written = co_await write_for(*connection, plan->change, *timeout);
+  const Written written = co_await write_for(*connection, plan->change, timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   Response response = group_response(plan->change, *written, status->epoch, plan->gap);
   add_write_headers(response, *status);
@@ -303,6 +285,7 @@ Answer group_waiting_route(std::shared_ptr<Connection> connection, SharedRequest
 
 constexpr Operation kGroupsOperation{
     .handle = groups_route,
+    .inputs = {in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List consumer groups",
   "responses": {"200": {"description": "The groups that the caller may see.", "content": {"application/json": {"schema": {"type": "object", "required": ["groups"], "properties": {"groups": {"type": "array", "items": {"$ref": "#/components/schemas/Group"}}}}}}}}
@@ -311,10 +294,10 @@ constexpr Operation kGroupsOperation{
 
 constexpr Operation kGroupCommitOperation{
     .handle = group_commit_route,
+    .inputs = kCommitInputs,
     .description = R"json({
   "summary": "Mark events as finished",
-  "parameters": ["timeout", "done_cursor", "held_lease", "next", "next_lease", "claim_id", "max_bytes", "data"],
-  "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"cursor": {"type": "string"}, "lease": {"type": "string"}}}, "example": {"cursor": "e22qpnbaw.1"}}}},
+  "example": {"cursor": "e22qpnbaw.1"},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Committed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
   "problems": [404, 409, 410, 504, 507]
@@ -323,10 +306,10 @@ constexpr Operation kGroupCommitOperation{
 
 constexpr Operation kGroupRenewOperation{
     .handle = group_renew_route,
+    .inputs = kRenewInputs,
     .description = R"json({
   "summary": "Keep a lease alive",
-  "parameters": ["timeout", "held_lease", "renew_for"],
-  "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"lease": {"type": "string"}, "for": {"type": "string"}}}, "example": {"lease": "L1", "for": "1m"}}}},
+  "example": {"lease": "L1", "for": "1m"},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Renewed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
   "problems": [404, 409, 504, 507]
@@ -335,10 +318,10 @@ constexpr Operation kGroupRenewOperation{
 
 constexpr Operation kGroupNackOperation{
     .handle = group_nack_route,
+    .inputs = kNackInputs,
     .description = R"json({
   "summary": "Give events back that could not be worked on",
-  "parameters": ["timeout", "held_lease", "nack_delay", "nack_reason", "nack_count"],
-  "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"lease": {"type": "string"}, "delay": {"type": "string"}, "reason": {"type": "string"}, "count": {"type": "boolean", "default": true, "description": "false: the worker stops, and this delivery does not count."}}}, "example": {"lease": "L1", "delay": "5s", "reason": "out of stock"}}}},
+  "example": {"lease": "L1", "delay": "5s", "reason": "out of stock"},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Given back.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
   "problems": [404, 409, 504, 507]
@@ -347,10 +330,10 @@ constexpr Operation kGroupNackOperation{
 
 constexpr Operation kGroupWaitingOperation{
     .handle = group_waiting_route,
+    .inputs = kWaitingInputs,
     .description = R"json({
   "summary": "Retry, dead-letter or skip a waiting event",
-  "parameters": ["timeout"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["cursor", "action"], "properties": {"cursor": {"type": "string", "description": "A first_cursor from the group's oldest_waiting."}, "action": {"type": "string", "enum": ["retry", "dead-letter", "skip"]}}}, "example": {"cursor": "e22qpnbaw.1", "action": "retry"}}}},
+  "example": {"cursor": "e22qpnbaw.1", "action": "retry"},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Done. A dead letter follows shortly.", "content": {"application/json": {"schema": {"type": "object", "required": ["group", "action", "event", "cursor", "generation"], "properties": {"group": {"type": "string"}, "action": {"type": "string"}, "event": {"type": "string"}, "gap": {"type": "object"}, "cursor": {"type": "string"}, "generation": {"type": "integer"}}}}}}},
   "problems": [404, 409, 410, 504, 507]
@@ -359,6 +342,7 @@ constexpr Operation kGroupWaitingOperation{
 
 constexpr Operation kGroupOperation{
     .handle = group_route,
+    .inputs = {in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "Show a consumer group",
   "responses": {"200": {"description": "Where it is, and who works.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Group"}}}}},
@@ -368,10 +352,10 @@ constexpr Operation kGroupOperation{
 
 constexpr Operation kGroupPutOperation{
     .handle = group_put_route,
+    .inputs = kGroupPutInputs,
     .description = R"json({
   "summary": "Create a group, or change its topics, its place, its order or its dead letters",
-  "parameters": ["timeout", "declared_dry_run"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupSettings"}, "example": {"pattern": "orders/**", "from": "earliest", "max_deliveries": 5, "dead_letter": "dead"}}}},
+  "example": {"pattern": "orders/**", "from": "earliest", "max_deliveries": 5, "dead_letter": "dead"},
   "headers": ["Weir-Durability"],
   "responses": {
     "200": {"description": "Changed, or a dry run.", "content": {"application/json": {"schema": {"oneOf": [{"$ref": "#/components/schemas/GroupChanged"}, {"$ref": "#/components/schemas/Foreseen"}]}}}},
@@ -383,9 +367,9 @@ constexpr Operation kGroupPutOperation{
 
 constexpr Operation kGroupRemoveOperation{
     .handle = group_remove_route,
+    .inputs = {in::kTimeout},
     .description = R"json({
   "summary": "Remove a group",
-  "parameters": ["timeout"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GroupChanged"}}}}},
   "problems": [404, 409, 504, 507]

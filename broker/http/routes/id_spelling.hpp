@@ -7,13 +7,15 @@
 #include <string>
 
 #include "broker/http/api/problem.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
+#include "broker/http/routes/route.hpp"
 #include "broker/service/thread/net_thread.hpp"
 
 namespace weir::broker::http {
 
-/// `query`: the undecoded query of a request about an id in `topic`. Runs on the net thread.
+[[nodiscard]] bool has_plus_in_id(const Request& request);
+/// For a request about an id in `topic`. Runs on the net thread.
 [[nodiscard]] boost::asio::awaitable<std::expected<Plus, Failure>> plus_in_id(std::shared_ptr<NetThread> thread,
-                                                                              std::string query, std::string topic);
+                                                                              SharedRequest request, std::string topic);
 
 }  // namespace weir::broker::http

@@ -1,13 +1,14 @@
-#include "broker/http/routes/key_routes.hpp"
-
+// /v1/keys: the latest event of a key, and its deletion (docs/api/reading.md#keys). Runs on the connection's net
+// thread.
 #include <utility>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/event_input.hpp"
 #include "broker/http/api/event_json.hpp"
+#include "broker/http/api/publish_inputs.hpp"
 #include "broker/http/api/read_query.hpp"
-#include "broker/http/routes/publish_route.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
@@ -41,7 +42,7 @@ boost::asio::awaitable<std::expected<std::optional<ReadEvent>, Failure>> first_e
 }
 
 Answer key_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  auto query = parse_key_read(*request, topic, connection->thread().limits());
+  auto query = key_read_of(request->inputs, topic, connection->thread().limits());
   if (!query) { co_return to_response(query.error()); }
   const std::string key = *query->filter->single_key();
   const DataForm data = query->data;
@@ -130,21 +131,18 @@ Decision authorize_own_key(const Caller& caller, const std::string& topic, Event
 }
 
 Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
-  const auto query = Query::parse(request->query, {"key", "id", "source", "expect", "partition", "timeout", "last"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
   const HttpLimits& limits = connection->thread().limits();
-  const std::uint32_t timeout_ms = timeout_in(request->query, limits.publish_timeout_ms);
-  const auto shared = shared_fields(*request, *query, limits);
+  const std::uint32_t timeout_ms = timeout_ms_of(request->inputs, limits);
+  const auto shared = shared_fields(*request, request->inputs, limits);
   const Decision allowed = shared ? authorize_own_key(connection->session()->caller(), topic, *shared) : Decision{};
   if (!allowed) { co_return to_response(allowed.error()); }
   const Decision found = co_await require_topic_of_key(connection->thread_ptr(), topic, timeout_ms);
   if (!found) { co_return to_response(found.error()); }
   auto tombstone = std::make_shared<Request>(*request);
-  std::erase_if(tombstone->fields, [](const Field& field) { return field.name == "content-type"; });
-  tombstone->fields.push_back({"content-type", std::string(wire::kTombstoneType)});
+  tombstone->fields.set("content-type", std::string(wire::kTombstoneType));
   Response response = co_await kPublishOperation.handle(connection, std::move(tombstone), topic);
-  const bool is_conditional = query->get("expect") || request->field("weir-expect") || request->field("if-match") ||
-                              request->field("if-none-match");
+  const bool is_conditional = request->inputs.has(in::kExpected) || request->field("weir-expect") ||
+                              request->field("if-match") || request->field("if-none-match");
   if (response.status != 409 || is_conditional || !shared) { co_return response; }
   std::string key(shared->key);
   response =
@@ -156,9 +154,9 @@ Answer key_delete_route(std::shared_ptr<Connection> connection, SharedRequest re
 
 constexpr Operation kKeyOperation{
     .handle = key_route,
+    .inputs = kKeyInputs,
     .description = R"json({
   "summary": "Get the latest event of a key",
-  "parameters": ["current_key", "data", "consistency", "min_position", "timeout"],
   "headers": ["Weir-Applied"],
   "responses": {"200": {"description": "The event.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Event"}}}}},
   "problems": [404]
@@ -167,10 +165,11 @@ constexpr Operation kKeyOperation{
 
 constexpr Operation kKeyDeleteOperation{
     .handle = key_delete_route,
+    .inputs = {in::kCurrentKey, in::kId, in::kIdempotencyHeader, in::kSource, in::kExpected, in::kExpectedPartition,
+               in::kTimeout, in::kLast},
     .description = R"json({
   "summary": "Delete a key",
   "description": "Publishes a tombstone, but creates no topic. The key of a closed topic is erased without one, which needs `topic:` and a key that is not empty.",
-  "parameters": ["current_key", "id", "idempotency_key", "source", "expect", "expected_partition", "timeout", "last"],
   "headers": ["Weir-Durability", "Weir-Partition", "Weir-Offset", "Weir-Duplicate"],
   "responses": {
     "200": {"description": "A tombstone with this id was stored before, or the key of a closed topic was erased.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/PublishedEvent"}, {"type": "object", "required": ["topic", "erased"], "properties": {"topic": {"type": "string"}, "erased": {"const": true}}}]}}}},

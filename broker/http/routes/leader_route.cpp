@@ -36,13 +36,9 @@ std::string leader_address(const NodeStatus& status) {
   return leader == status.members.end() ? std::string{} : leader->http_address;
 }
 
-std::string target_of(const Request& request) {
-  return request.path + (request.query.empty() ? "" : "?" + request.query);
-}
-
 Response redirect_to(const std::string& address, const Request& request, const NodeStatus& status) {
   Response response{.status = 307};
-  response.add_header("Location", web_url(address) + target_of(request)).add_header("Weir-Node", node_header(status));
+  response.add_header("Location", web_url(address) + request.target()).add_header("Weir-Node", node_header(status));
   return response;
 }
 
@@ -54,7 +50,7 @@ Asked handed_on(const Request& request, const std::string& address, const std::s
                                                     "cookie"};
   Asked asked;
   asked.method_string(request.method_text);
-  asked.target(target_of(request));
+  asked.target(request.target());
   asked.version(11);
   for (const Field& field : request.fields) {
     const bool fits = std::max(field.name.size(), field.value.size()) <= kMemberFieldBytesMax;

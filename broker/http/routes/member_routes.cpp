@@ -1,17 +1,15 @@
 // Adds, removes, compares, purges and drains members, hands leadership over, and gives up lost packs. What only the
 // leader can do, other nodes forward to it.
-#include "broker/http/routes/member_routes.hpp"
-
 #include <algorithm>
 #include <utility>
 
 #include "broker/core/features/admin/admin.hpp"
 #include "broker/core/features/archive/archive.hpp"
 #include "broker/http/api/answers.hpp"
-#include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/leader_route.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "values/typed.hpp"
@@ -20,29 +18,16 @@ namespace weir::broker::http {
 
 namespace {
 
-/// One object of strings.
-constexpr std::size_t kDepthMax = 2;
-
-/// The string members of the body's object; an empty body has none.
-std::expected<std::vector<std::pair<std::string, std::string>>, Failure> texts_of(
-    const Request& request, const std::vector<std::string_view>& allowed) {
-  std::vector<std::pair<std::string, std::string>> texts;
-  auto members = members_of_body(request.body, kDepthMax);
-  if (!members) { return std::unexpected(bad_request(std::move(members.error()))); }
-  for (const JsonMember& member : *members) {
-    if (std::ranges::find(allowed, member.name) == allowed.end() || json_kind(member.value) != JsonKind::string) {
-      return std::unexpected(bad_request("the body's member '" + member.name + "' is unknown or not a string"));
-    }
-    texts.emplace_back(member.name, json_unquoted(member.value));
-  }
-  return texts;
-}
-
-std::string text_or(const std::vector<std::pair<std::string, std::string>>& texts, std::string_view name,
-                    std::string_view otherwise) {
-  const auto found = std::ranges::find(texts, name, [](const auto& text) { return std::string_view(text.first); });
-  return found == texts.end() ? std::string(otherwise) : found->second;
-}
+constexpr auto kMemberNode = in::text("node", "n4", "The member's name.").at(kInBody).required();
+constexpr auto kMemberAction = in::choice("action", "add add-learner promote", "`add` by default.").at(kInBody);
+constexpr auto kRaftAddress = in::text("raft", "10.0.0.4:7401", "Its address for other members.").at(kInBody);
+constexpr auto kHttpAddress = in::text("http", "10.0.0.4:7400", "Its address for clients.").at(kInBody);
+constexpr auto kForce =
+    in::flag("force", "Even if the members that can be reached would be no quorum.").like("false").otherwise(false);
+constexpr auto kNewLeader = in::text("to", "n2", "The new leader. Without it, the leader chooses.").at(kInBody);
+constexpr auto kPurgeTimeout = in::kTimeout.about("How long to wait for the members.").otherwise(kTimeoutMsMax);
+constexpr auto kPurgeIndex =
+    in::number("index", {}, "1", "Keep waiting for the purge that returned this index.").otherwise(0);
 
 Problem problem_of_change(const ChangeRefusal& refusal) {
   switch (refusal.kind) {
@@ -72,12 +57,11 @@ Response node_response(std::string body, const NodeStatus& status) {
   return response;
 }
 
-Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberChange change,
-              std::expected<std::uint32_t, Failure> timeout) {
-  if (!timeout) { co_return to_response(timeout.error()); }
+Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberChange change) {
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto changed = co_await thread->gateway().call(&Admin::change_members, change, *timeout);
+  const auto changed =
+      co_await thread->gateway().call(&Admin::change_members, change, timeout_ms_of(*request, *thread));
   if (!changed) { co_return to_response(problem_of_change(changed.error())); }
   const NodeStatus after = co_await thread->gateway().call(&Node::status);
   const Counters counters = co_await thread->gateway().counters();
@@ -86,46 +70,28 @@ Answer change(std::shared_ptr<NetThread> thread, SharedRequest request, MemberCh
 
 Answer member_add_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto texts = texts_of(*request, {"node", "action", "raft", "http"});
-  if (!texts) { co_return to_response(texts.error()); }
+  const Inputs& given = request->inputs;
   MemberChange asked{.action = MemberAction::add,
-                     .node = text_or(*texts, "node", ""),
-                     .raft_address = text_or(*texts, "raft", ""),
-                     .http_address = text_or(*texts, "http", "")};
-  const std::string action = text_or(*texts, "action", "add");
-  if (asked.node.empty()) { co_return to_response(bad_request("the body must name the member: {\"node\":\"n4\"}")); }
-  if (action == "add-learner") {
-    asked.action = MemberAction::add_learner;
-  } else if (action == "promote") {
-    asked.action = MemberAction::promote;
-  } else if (action != "add") {
-    co_return to_response(bad_request("action is 'add', 'add-learner' or 'promote'"));
-  }
-  auto timeout = timeout_of(*request, *thread);
-  co_return co_await change(thread, std::move(request), std::move(asked), std::move(timeout));
+                     .node = std::string(given[kMemberNode]),
+                     .raft_address = std::string(given[kRaftAddress].value_or("")),
+                     .http_address = std::string(given[kHttpAddress].value_or(""))};
+  if (asked.node.empty()) { co_return to_response(missing_value(kMemberNode).error()); }
+  if (given[kMemberAction] == "add-learner") { asked.action = MemberAction::add_learner; }
+  if (given[kMemberAction] == "promote") { asked.action = MemberAction::promote; }
+  co_return co_await change(thread, std::move(request), std::move(asked));
 }
 
 Answer member_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string node) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"timeout", "force"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto is_forced = values::parse_bool(query->get("force").value_or("false"));
-  if (!is_forced) { co_return to_response(bad_request("force must be " + is_forced.error())); }
-  auto timeout = parse_timeout(query->get("timeout"), thread->limits().publish_timeout_ms);
-  MemberChange asked{.action = MemberAction::remove, .node = std::move(node), .is_forced = *is_forced};
-  co_return co_await change(thread, std::move(request), std::move(asked), std::move(timeout));
+  MemberChange asked{.action = MemberAction::remove, .node = std::move(node), .is_forced = request->inputs[kForce]};
+  co_return co_await change(thread, std::move(request), std::move(asked));
 }
 
 Answer transfer_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  if (!request->query.empty()) {
-    co_return to_response(bad_request("name the new leader in the body: {\"to\":\"n2\"}"));
-  }
-  const auto texts = texts_of(*request, {"to"});
-  if (!texts) { co_return to_response(texts.error()); }
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const std::string to = text_or(*texts, "to", "");
+  const std::string to(request->inputs[kNewLeader].value_or(""));
   const auto asked = co_await thread->gateway().call(&Admin::transfer_leadership, to);
   if (!asked) { co_return to_response(problem_of_change(asked.error())); }
   Response response{.status = 202, .content_type = "application/json", .body = "{\"transfer\":true}\n"};
@@ -135,27 +101,20 @@ Answer transfer_route(std::shared_ptr<Connection> connection, SharedRequest requ
 
 Answer verify_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto verified = co_await thread->gateway().call(&Admin::verify, *timeout);
+  const auto verified = co_await thread->gateway().call(&Admin::verify, timeout_ms_of(*request, *thread));
   if (!verified) { co_return to_response(problem_of_change(verified.error())); }
   co_return node_response(verified_json(*verified), status);
 }
 
 Answer purge_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"timeout", "index"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto timeout = parse_timeout(query->get("timeout"), kTimeoutMsMax);
-  if (!timeout) { co_return to_response(timeout.error()); }
-  const auto index = parse_unsigned(query->get("index").value_or("0"));
-  if (!index) { co_return to_response(bad_request("index must be the log index that an earlier purge returned")); }
-  const raft::Index up_to{*index};
+  const raft::Index up_to{request->inputs[kPurgeIndex]};
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
-  const auto purged = co_await thread->gateway().call(&Node::purge, up_to, *timeout);
+  const auto purged =
+      co_await thread->gateway().call(&Node::purge, up_to, std::max(request->inputs[kPurgeTimeout], 1U));
   if (!purged) { co_return to_response(problem_of_change(purged.error())); }
   co_return node_response(purged_json(*purged), status);
 }
@@ -164,11 +123,7 @@ Answer give_up_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   const auto number = parse_unsigned(pack);
   if (!number) { co_return to_response(bad_request("name a pack by its number, as in bad_packs of GET /v1/cluster")); }
-  const auto query = Query::parse(request->query, {"dry_run"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto is_dry_run = values::parse_bool(query->get("dry_run").value_or("false"));
-  if (!is_dry_run) { co_return to_response(bad_request("dry_run must be " + is_dry_run.error())); }
-  const GiveUp how = *is_dry_run ? GiveUp::look : GiveUp::go;
+  const GiveUp how = request->inputs[in::kDryRun] ? GiveUp::look : GiveUp::go;
   const NodeStatus status = co_await thread->gateway().call(&Node::status);
   if (auto elsewhere = co_await pass_to_leader(thread, request, status)) { co_return *std::move(elsewhere); }
   const auto given_up = co_await thread->gateway().call(&Archive::give_up_pack, *number, how);
@@ -180,7 +135,6 @@ Answer give_up_route(std::shared_ptr<Connection> connection, SharedRequest reque
 
 Answer drain_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  if (!request->query.empty()) { co_return to_response(bad_request("this route takes no parameters")); }
   const Duty duty = request->method == Method::delete_ ? Duty::normal : Duty::drained;
   const auto set = co_await thread->gateway().call(&Admin::set_duty, duty);
   if (!set) { co_return to_response(problem_of_change(set.error())); }
@@ -193,12 +147,10 @@ Answer drain_route(std::shared_ptr<Connection> connection, SharedRequest request
 
 constexpr Operation kMemberAddOperation{
     .handle = member_add_route,
+    .inputs = {kMemberNode, kMemberAction, kRaftAddress, kHttpAddress, in::kTimeout},
     .description = R"json({
   "summary": "Add or promote a member",
-  "parameters": ["timeout"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["node"], "properties": {
-    "node": {"type": "string"}, "action": {"enum": ["add", "add-learner", "promote"]}, "raft": {"type": "string"}, "http": {"type": "string"}
-  }}, "example": {"node": "n4"}}}},
+  "example": {"node": "n4"},
   "responses": {"200": {"description": "The cluster.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Cluster"}}}}},
   "problems": [404, 409, 504]
 })json",
@@ -206,9 +158,9 @@ constexpr Operation kMemberAddOperation{
 
 constexpr Operation kMemberRemoveOperation{
     .handle = member_remove_route,
+    .inputs = {in::kTimeout, kForce},
     .description = R"json({
   "summary": "Remove a member",
-  "parameters": ["timeout", "remove_force"],
   "responses": {"200": {"description": "The cluster.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Cluster"}}}}},
   "problems": [404, 409, 504]
 })json",
@@ -216,9 +168,10 @@ constexpr Operation kMemberRemoveOperation{
 
 constexpr Operation kTransferOperation{
     .handle = transfer_route,
+    .inputs = {kNewLeader},
     .description = R"json({
   "summary": "Hand leadership over",
-  "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"to": {"type": "string"}}}, "example": {}}}},
+  "example": {},
   "responses": {"202": {"description": "The transfer follows.", "content": {"application/json": {"schema": {"type": "object"}}}}},
   "problems": [404, 409, 504]
 })json",
@@ -226,9 +179,9 @@ constexpr Operation kTransferOperation{
 
 constexpr Operation kVerifyOperation{
     .handle = verify_route,
+    .inputs = {in::kTimeout},
     .description = R"json({
   "summary": "Compare the data of all members",
-  "parameters": ["timeout"],
   "responses": {"200": {"description": "Who agrees, who differs, and who cannot be asked.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Verified"}}}}},
   "problems": [409, 504]
 })json",
@@ -236,9 +189,9 @@ constexpr Operation kVerifyOperation{
 
 constexpr Operation kPurgeOperation{
     .handle = purge_route,
+    .inputs = {kPurgeTimeout, kPurgeIndex},
     .description = R"json({
   "summary": "Erase what was removed from the disks of all members",
-  "parameters": ["purge_timeout", "purge_index"],
   "responses": {"200": {"description": "Who has erased it, who is still at work, and who cannot be asked.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Purged"}}}}},
   "problems": [504]
 })json",
@@ -246,10 +199,10 @@ constexpr Operation kPurgeOperation{
 
 constexpr Operation kGiveUpOperation{
     .handle = give_up_route,
+    .inputs = {in::kDryRun.about("Only report what would be lost.").like("true")},
     .description = R"json({
   "summary": "Give up a pack whose object in the bucket is lost",
   "description": "Each topic of the pack then begins behind it. This cannot be undone.",
-  "parameters": ["give_up_dry_run"],
   "responses": {"200": {"description": "What is lost, or would be.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/GivenUp"}}}}},
   "problems": [409, 504]
 })json",

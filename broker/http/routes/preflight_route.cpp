@@ -1,12 +1,12 @@
-#include "broker/http/routes/preflight_route.hpp"
-
+// OPTIONS: CORS preflight requests, and the handshake of CloudEvents webhooks (docs/api.md).
 #include <string_view>
 #include <utility>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/problem.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/message/cors.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "values/percent.hpp"
 
 namespace weir::broker::http {
@@ -39,6 +39,7 @@ Answer preflight_route(std::shared_ptr<Connection> /*connection*/, SharedRequest
 
 constexpr Operation kPreflightOperation{
     .handle = preflight_route,
+    .reading = Reading::lenient,
     .description = R"json({})json",
 };
 

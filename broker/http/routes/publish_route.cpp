@@ -1,5 +1,4 @@
-#include "broker/http/routes/publish_route.hpp"
-
+// Publishes events to one topic (docs/api/publishing.md).
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -11,6 +10,7 @@
 #include "broker/http/api/url_check.hpp"
 #include "broker/http/routes/each_route.hpp"
 #include "broker/http/routes/id_spelling.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/certain_refusal.hpp"
@@ -34,20 +34,9 @@ Response empty_batch_response(const PublishRequest& publish, const NodeStatus& s
   return response;
 }
 
-/// The value of `trace=`, which the parser of the request has let pass.
-std::string_view trace_parameter(std::string_view query) {
-  constexpr std::string_view kName = "trace=";
-  while (!query.empty()) {
-    const std::string_view parameter = query.substr(0, query.find('&'));
-    if (parameter.starts_with(kName)) { return parameter.substr(kName.size()); }
-    query.remove_prefix(std::min(query.size(), parameter.size() + 1));
-  }
-  return {};
-}
-
 bool asks_for_trace(const Request& request) {
   return values::parse_bool(request.field("weir-trace").value_or("")).value_or(false) ||
-         values::parse_bool(trace_parameter(request.query)).value_or(false);
+         values::parse_bool(request.peek(in::kTrace.name).value_or("")).value_or(false);
 }
 
 /// While somebody watches, a publish is followed if it asks for that or is one of the sample (docs/watching.md#traces).
@@ -136,7 +125,7 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   if (!thread->credentials().are_complete()) {
     // This node has just started, and may not know yet what the topic says of its senders.
-    const std::uint32_t timeout_ms = timeout_in(request->query, thread->limits().publish_timeout_ms);
+    const std::uint32_t timeout_ms = early_timeout_ms(*request, *thread);
     const Decision learnt = co_await learn_tokens(thread, timeout_ms);
     if (!learnt) { co_return to_response(learnt.error()); }
   }
@@ -144,7 +133,7 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   if (!status) { status = co_await thread->status(); }
   const auto began = Clock::now();
   std::expected<Plus, Failure> plus = Plus::blank;
-  if (request->query.contains('+')) { plus = co_await plus_in_id(thread, request->query, topic); }
+  if (has_plus_in_id(*request)) { plus = co_await plus_in_id(thread, request, topic); }
   if (!plus) { co_return to_response(plus.error()); }
   const wire::SenderSettings settings = thread->senders().in_force(topic);
   if (auto answer = answer_url_check(*request, topic)) { co_return *std::move(answer); }
@@ -172,11 +161,11 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
 
 constexpr Operation kPublishOperation{
     .handle = publish_route,
+    .inputs = kPublishInputs,
+    .reading = Reading::by_handler,
     .description = R"json({
   "summary": "Publish an event, or many",
   "description": "The Content-Type decides how the body is read. A request that is repeated with the same ids stores nothing twice. Headers `ce-*` make the body the data of a CloudEvent, and headers `Weir-H-NAME` are stored with the event. The body may be compressed with gzip, deflate, zstd or snappy.",
-  "parameters": ["id", "idempotency_key", "source", "key", "expect", "expected_partition", "ack", "timeout", "trace", "lines", "id_from", "id_join", "keep", "atomic", "delay", "deliver_at", "last", "ttl", "replace", "id_reuse", "status", "body",
-    "id_header", "key_header", "source_header", "ttl_header", "last_header", "trace_header"],
   "requestBody": {"content": {
     "application/json": {"schema": {}, "example": {"sku": "A1", "n": 2}},
     "application/x-ndjson": {"schema": {"$ref": "#/components/schemas/NewEvent"}, "example": "{\"id\":\"o-1\",\"data\":{\"sku\":\"A1\"}}\n{\"id\":\"o-2\",\"key\":\"A7\",\"data\":{\"sku\":\"A7\"}}\n"},

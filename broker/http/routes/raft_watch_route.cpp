@@ -1,6 +1,4 @@
 // GET /v1/raft/watch: streams what the node does for consensus, while it does it (docs/watching.md).
-#include "broker/http/routes/raft_watch_route.hpp"
-
 #include <algorithm>
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/experimental/awaitable_operators.hpp>
@@ -13,8 +11,9 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/stream_text.hpp"
 #include "broker/http/connection/body_writer.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/member_call.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/raft_watch_members.hpp"
 #include "broker/http/routes/raft_watch_text.hpp"
 #include "values/quantity.hpp"
@@ -37,6 +36,10 @@ constexpr std::size_t kEventsPerLook = 1000;
 /// An EventSource that reconnects gets this much again, as the clocks of nodes differ. `seq` tells what it has seen.
 constexpr std::uint64_t kSeenAgainUs = 1'000'000;
 
+constexpr auto kSince = in::text("since", "10m", "Begin with what happened since this time, or this long ago.");
+constexpr auto kWholeCluster = in::flag("cluster", "Include what the other members do.").otherwise(false);
+constexpr auto kFine = in::flag("fine", "Include what happens all the time.").like("false").otherwise(true);
+
 struct WatchPlan {
   std::optional<std::uint64_t> since_us;
   watch::Detail detail = watch::Detail::everything;
@@ -54,8 +57,6 @@ std::optional<std::uint64_t> parse_since_us(std::string_view text, std::uint64_t
 }
 
 std::expected<WatchPlan, Failure> parse_watch(const Request& request) {
-  const auto query = Query::parse(request.query, {"since", "cluster", "fine"});
-  if (!query) { return std::unexpected(bad_request(query.error())); }
   WatchPlan plan;
   const auto format = negotiate(request.list("accept").value_or(""));
   if (!format) { return std::unexpected(not_acceptable(format.error())); }
@@ -63,25 +64,19 @@ std::expected<WatchPlan, Failure> parse_watch(const Request& request) {
     return std::unexpected(not_acceptable("a watch is application/x-ndjson or text/event-stream"));
   }
   plan.format = *format;
-  for (const std::string_view name : {"cluster", "fine"}) {
-    const auto said = query->get(name);
-    if (!said) { continue; }
-    const auto flag = values::parse_bool(*said);
-    if (!flag) { return std::unexpected(bad_request(std::string(name) + " must be " + flag.error())); }
-    if (name == "cluster") { plan.whole_cluster = *flag; }
-    if (name == "fine" && !*flag) { plan.detail = watch::Detail::rare_only; }
-  }
+  plan.whole_cluster = request.inputs[kWholeCluster];
+  if (!request.inputs[kFine]) { plan.detail = watch::Detail::rare_only; }
   // It overrides `since`, because an EventSource always repeats its original URL.
   const auto last_id = parse_unsigned(request.field("last-event-id").value_or(""));
   if (last_id) {
     plan.since_us = *last_id - std::min(*last_id, kSeenAgainUs);
-  } else if (const auto since = query->get("since")) {
+  } else if (const auto since = request.inputs[kSince]) {
     plan.since_us = parse_since_us(*since, watch::wall_us() / 1000);
     if (!plan.since_us) {
-      return std::unexpected(
-          bad_request("since must be a duration such as 10m, a time such as 2026-11-20T08:00:00Z, "
-                      "or the `time` of an event in microseconds, not " +
-                      values::quoted(*since)));
+      return invalid_value(
+          kSince.name,
+          "a duration such as 10m, a time such as 2026-11-20T08:00:00Z, or the `time` of an event in microseconds",
+          *since);
     }
   }
   return plan;
@@ -225,9 +220,9 @@ Answer raft_watch_route(std::shared_ptr<Connection> connection, SharedRequest re
 
 constexpr Operation kRaftWatchOperation{
     .handle = raft_watch_route,
+    .inputs = {kSince, kWholeCluster, kFine},
     .description = R"json({
   "summary": "Watch the consensus live",
-  "parameters": ["since", "whole_cluster", "fine"],
   "responses": {"200": {"description": "An endless stream of what the node does.", "content": {"application/x-ndjson": {"schema": {"type": "object"}}, "text/event-stream": {"schema": {"type": "string"}}}}},
   "problems": [406]
 })json",

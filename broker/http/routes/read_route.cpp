@@ -1,5 +1,4 @@
-#include "broker/http/routes/read_route.hpp"
-
+// Reads events: a page, a replay or a stream (docs/api/reading.md).
 #include <algorithm>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "broker/http/api/pull_body.hpp"
 #include "broker/http/api/url_check.hpp"
 #include "broker/http/connection/response_coding.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/stream_route.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -259,11 +259,11 @@ Answer head_route(std::shared_ptr<Connection> connection, SharedRequest request,
 
 constexpr Operation kReadOperation{
     .handle = read_route,
+    .inputs = kReadInputs,
+    .reading = Reading::by_handler,
     .description = R"json({
   "summary": "Read events: a page, everything, or a stream",
   "description": "`Accept` chooses the format, and `Accept-Encoding` the compression of all but streams. Without `limit`, `max_bytes` or `wait`, lines return all events that are stored now; beyond one page, that needs HTTP/1.1. An upgrade to a WebSocket subscribes (see /asyncapi.json).",
-  "parameters": ["partition", "from", "until", "page_order", "limit", "max_bytes", "wait", "follow", "removals", "only_key", "only_header", "only_source", "data", "missing", "consistency", "min_position", "timeout",
-    "accept_of_read", "last_event_id", "last_event_id_query", "prefer_of_read", "prefer_query"],
   "headers": ["Weir-Cursor", "Weir-Next", "Weir-More", "Weir-Applied", "Weir-Closed", "Weir-Partition", "Weir-Offset", "Weir-Position", "Weir-Time", "Weir-Created", "Weir-Topic", "Weir-Id", "Weir-Key", "Weir-Last", "Weir-Ttl", "Weir-Batch", "Weir-Content-Type", "Preference-Applied"],
   "responses": {
     "200": {"description": "Events, in order.", "content": {
@@ -284,9 +284,10 @@ constexpr Operation kReadOperation{
 
 constexpr Operation kHeadOperation{
     .handle = head_route,
+    .inputs = kReadInputs,
+    .reading = Reading::by_handler,
     .description = R"json({
   "summary": "Get the end of a topic, in headers",
-  "parameters": ["partition", "consistency", "missing", "min_position", "timeout"],
   "headers": ["Weir-First", "Weir-Next", "Weir-Partition", "Weir-Cursor", "Weir-Epoch", "Weir-Applied", "Weir-Closed", "ETag"],
   "responses": {"200": {"description": "Weir-First and Weir-Next are the first and the next offset; ETag is for If-Match."}},
   "problems": [404, 406]

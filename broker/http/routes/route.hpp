@@ -22,11 +22,20 @@ namespace weir::broker::http {
 using SharedRequest = std::shared_ptr<const Request>;
 using Answer = boost::asio::awaitable<Response>;
 
+/// Who reads an operation's inputs.
+enum class Reading : std::uint8_t {
+  strict = 1,  ///< the session, into Request::inputs. The handler runs only if they are valid.
+  lenient,     ///< the same, but unknown parameters are ignored, such as those that defeat caches
+  by_handler,  ///< as something must be decided first, or the body may be too long for the net thread
+};
+
 struct Operation {
   /// A coroutine on the connection's net thread. `name`: what the path has in place of its placeholder, decoded.
   Answer (*handle)(std::shared_ptr<Connection> connection, SharedRequest request, std::string name);
-  /// An operation as OpenAPI has it, but `parameters` and `headers` (of its responses) are names in
-  /// documents/components.inc, and `problems` are the statuses of errors that not every route has.
+  InputList inputs = {};
+  Reading reading = Reading::strict;
+  /// An operation as OpenAPI has it, without what `inputs` say. `example` is one of a body made of those, `headers` (of
+  /// its responses) are names in documents/components.inc, and `problems` are the statuses that not every route has.
   std::string_view description;
   /// The longest body, for a route that takes more than a few settings.
   std::size_t (*body_bytes_max)(const Request& request, const std::string& name, NetThread& thread) = nullptr;
@@ -56,7 +65,7 @@ inline constexpr Traits kReturnsEvents = 8U;  ///< like a GET, its response is w
 inline constexpr Traits kUpgrades = 16U;      ///< may become a WebSocket
 inline constexpr Traits kHealthCheck = 32U;   ///< served beyond the limit of connections
 inline constexpr Traits kReadsEvents = 64U;   ///< through open_read(), and so takes `consistency`
-/// Reads other replicated state. It takes `consistency` and `timeout`, and its handler calls confirm_read().
+/// Reads other replicated state. Its inputs include `consistency` and `timeout`, and its handler calls confirm_read().
 inline constexpr Traits kReadsState = 128U;
 /// Also served without a token. Its handler then says no more than the status.
 inline constexpr Traits kOpenStatus = 256U;

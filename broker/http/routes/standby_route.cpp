@@ -1,5 +1,4 @@
-#include "broker/http/routes/standby_route.hpp"
-
+// The feed for standbys (docs/api/cluster.md#the-feed-for-standbys). Runs on the connection's net thread.
 #include <algorithm>
 #include <utility>
 
@@ -7,7 +6,8 @@
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/http/api/event_json.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
@@ -15,6 +15,8 @@
 namespace weir::broker::http {
 
 namespace {
+
+constexpr auto kStandbyAfter = in::text("after", "e22qpnbaw.9.4", "`next_after` of the page before.");
 
 /// "EPOCH.INDEX.POSITION". One of another epoch is like none, as a restore gives both numbers to other entries.
 std::expected<std::optional<StandbyCursor>, Failure> parse_standby_cursor(std::optional<std::string_view> text,
@@ -75,15 +77,13 @@ Answer standby_route(std::shared_ptr<Connection> connection, SharedRequest reque
   const auto& thread = connection->thread_ptr();
   const auto pattern = Pattern::parse(name);
   if (!pattern) { co_return to_response(bad_request(pattern.error())); }
-  const auto query = Query::parse(request->query, {"after"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
   const auto allowed = authorize(request->caller, wire::Verb::subscribe, name);
   if (!allowed) { co_return to_response(allowed.error()); }
   // An event that is listed as waiting must not have been delivered to the reader by another member.
   const auto passed = co_await pass_barrier(thread, thread->limits().publish_timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   const auto status = co_await thread->status();
-  const auto after = parse_standby_cursor(query->get("after"), status->epoch);
+  const auto after = parse_standby_cursor(request->inputs[kStandbyAfter], status->epoch);
   if (!after) { co_return to_response(after.error()); }
   const auto page = co_await thread->gateway().call(&StandbyFeed::read, *pattern, *after);
   if (!page) { co_return to_response(failure_of(page.error(), Retry::safe)); }
@@ -98,9 +98,9 @@ Answer standby_route(std::shared_ptr<Connection> connection, SharedRequest reque
 
 constexpr Operation kStandbyOperation{
     .handle = standby_route,
+    .inputs = {kStandbyAfter},
     .description = R"json({
   "summary": "Follow the delayed events and the changes of settings, for a standby",
-  "parameters": ["standby_after"],
   "responses": {"200": {"description": "A page.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/StandbyPage"}}}}}
 })json",
 };

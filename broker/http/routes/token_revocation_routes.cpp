@@ -1,11 +1,10 @@
-#include "broker/http/routes/token_revocation_routes.hpp"
-
+// Signs users out, bans them, and lists that (docs/api/access.md#revocations).
 #include <utility>
 
-#include "broker/http/api/json_body.hpp"
 #include "broker/http/api/publish_request.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/runtime/wall_clock.hpp"
@@ -20,6 +19,16 @@ namespace {
 
 constexpr std::uint64_t kListedRevocationsMax = 1000;
 constexpr std::uint64_t kRevokedForMsMax = std::uint64_t{10} * 366 * 24 * 60 * 60 * 1000;
+
+constexpr auto kSubject =
+    in::text("subject", "ann", "The user's name, as in `source`, or the claim `sub` of its JWTs.");
+constexpr auto kRevokedFor =
+    in::text("for", "24h", "For how long the subject's JWTs that were issued until now, or have no `iat`, are refused.")
+        .at(kInBody)
+        .required();
+constexpr auto kBan = in::flag("ban", "Refuse new ones too.").at(kInBody).otherwise(false);
+constexpr auto kRevocationsLimit = in::page_size(kListedRevocationsMax).otherwise(100);
+constexpr auto kRevocationsFrom = in::page_start("from", "0");
 
 struct RevocationAsked {
   wire::TokenChange change;
@@ -40,43 +49,25 @@ std::expected<std::string, Failure> named_subject(std::string_view user) {
 }
 
 std::expected<RevocationAsked, Failure> parse_subject(const Request& request, const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"subject", "timeout"});
-  if (!query) { return refuse(query.error()); }
-  auto subject = named_subject(query->get("subject").value_or(""));
+  auto subject = named_subject(request.inputs[kSubject].value_or(""));
   if (!subject) { return std::unexpected(std::move(subject.error())); }
-  const auto timeout = parse_timeout(query->get("timeout"), limits.publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
   RevocationAsked asked{.change = {.name = std::string(wire::kRevocationName), .action = wire::TokenAction::lift},
-                        .timeout_ms = *timeout};
+                        .timeout_ms = timeout_ms_of(request.inputs, limits)};
   asked.change.subject = *std::move(subject);
   return asked;
 }
 
-Decision take_revocation(RevocationAsked& asked, std::string_view body) {
+Decision take_revocation(RevocationAsked& asked, const Inputs& given) {
   wire::TokenChange& change = asked.change;
   if (values::is_credential(change.subject)) { return refuse(std::string(values::kCredentialAsName)); }
   if (values::is_ambiguous_subject(change.subject)) {
     return refuse("no user has a subject that begins with jwt: or token:, because such tokens are refused");
   }
-  const auto members = members_of_body(body, 1);
-  if (!members) { return refuse(members.error()); }
-  change.action = wire::TokenAction::revoke;
-  for (const auto& [name, value] : *members) {
-    if (name == "for") {
-      const auto ms = values::parse_age(json_kind(value) == JsonKind::string ? json_unquoted(value) : "");
-      if (!ms || *ms == 0 || *ms > kRevokedForMsMax) {
-        return refuse("'for' must be a duration such as \"24h\", up to ten years");
-      }
-      asked.for_ms = *ms;
-    } else if (name != "ban") {
-      return refuse("a revocation has only 'for' and 'ban'");
-    } else if (json_kind(value) != JsonKind::boolean) {
-      return refuse("'ban' must be true or false");
-    } else {
-      change.action = value == "true" ? wire::TokenAction::ban : wire::TokenAction::revoke;
-    }
+  change.action = given[kBan] ? wire::TokenAction::ban : wire::TokenAction::revoke;
+  asked.for_ms = values::parse_age(given[kRevokedFor]).value_or(0);
+  if (asked.for_ms == 0 || asked.for_ms > kRevokedForMsMax) {
+    return invalid_value(kRevokedFor.name, "a duration such as 24h, up to ten years");
   }
-  if (asked.for_ms == 0) { return refuse(R"(say for how long, at least the life of a token: {"for":"24h"})"); }
   return {};
 }
 
@@ -131,7 +122,7 @@ Answer change_revocation(std::shared_ptr<Connection> connection, RevocationAsked
 Answer revocation_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   auto asked = parse_subject(*request, connection->thread().limits());
   if (!asked) { co_return to_response(asked.error()); }
-  if (const auto taken = take_revocation(*asked, request->body); !taken) { co_return to_response(taken.error()); }
+  if (const auto taken = take_revocation(*asked, request->inputs); !taken) { co_return to_response(taken.error()); }
   co_return co_await change_revocation(connection, *asked);
 }
 
@@ -162,46 +153,37 @@ std::string revocations_json(const RevokedSubjects& revoked, std::uint64_t from,
 
 Answer revocations_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"subject", "limit", "from", "timeout"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const std::uint64_t limit = parse_unsigned(query->get("limit").value_or("100")).value_or(0);
-  if (limit == 0 || limit > kListedRevocationsMax) {
-    co_return to_response(bad_request("limit must be a number from 1 to 1000"));
-  }
-  const auto from = values::parse_count(query->get("from").value_or("0"), 0, kNumberLimit);
-  if (!from) { co_return to_response(bad_request("from must be the `next` of a page")); }
+  const auto from = values::parse_count(request->inputs[kRevocationsFrom].value_or("0"), 0, kNumberLimit);
+  if (!from) { co_return to_response(invalid_value("from", "the `next` of a page").error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   RevokedSubjects revoked = thread->credentials().revoked();
-  if (const auto user = query->get("subject")) {
+  if (const auto user = request->inputs[kSubject]) {
     const auto subject = named_subject(*user);
     if (!subject) { co_return to_response(subject.error()); }
     const RevokedSubjects all = std::exchange(revoked, {});
     if (const Revocation* const row = all.find(*subject)) { revoked.add(*subject, *row); }
   }
-  co_return json_response(revocations_json(revoked, *from, limit));
+  co_return json_response(revocations_json(revoked, *from, request->inputs[kRevocationsLimit]));
 }
 
 }  // namespace
 
 constexpr Operation kRevocationsOperation{
     .handle = revocations_route,
+    .inputs = {kSubject.about("Only this one."), kRevocationsLimit, kRevocationsFrom, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List the users who are signed out or banned",
-  "parameters": ["revoked_subject", "page_limit", "revocations_from"],
   "responses": {"200": {"description": "One page, in no particular order.", "content": {"application/json": {"schema": {"type": "object", "required": ["revocations"], "properties": {"revocations": {"type": "array", "items": {"$ref": "#/components/schemas/Revocation"}}, "next": {"type": "string"}}}}}}}
 })json",
 };
 
 constexpr Operation kRevocationPutOperation{
     .handle = revocation_put_route,
+    .inputs = {kSubject.required(), kRevokedFor, kBan, in::kTimeout},
     .description = R"json({
   "summary": "Sign a user out everywhere, or ban the user",
-  "parameters": ["subject", "timeout"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["for"], "properties": {
-    "for": {"type": "string", "description": "For how long the subject's JWTs that were issued until now, or have no `iat`, are refused."},
-    "ban": {"type": "boolean", "description": "Refuse new ones too."}
-  }}, "example": {"for": "24h"}}}},
+  "example": {"for": "24h"},
   "responses": {
     "200": {"description": "It has extended an earlier revocation.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Revocation"}}}},
     "201": {"description": "Revoked.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Revocation"}}}}
@@ -212,9 +194,9 @@ constexpr Operation kRevocationPutOperation{
 
 constexpr Operation kRevocationLiftOperation{
     .handle = revocation_lift_route,
+    .inputs = {kSubject.required(), in::kTimeout},
     .description = R"json({
   "summary": "Lift a revocation",
-  "parameters": ["subject", "timeout"],
   "responses": {"204": {"description": "Lifted."}},
   "problems": [404, 504, 507]
 })json",

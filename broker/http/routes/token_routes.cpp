@@ -1,7 +1,5 @@
 // Tokens: creates, changes, lists and removes them, and turns one into a cookie (docs/api/access.md#rights). A token's
 // text is in no answer but the one that creates it.
-#include "broker/http/routes/token_routes.hpp"
-
 #include <algorithm>
 #include <array>
 #include <boost/asio/post.hpp>
@@ -13,6 +11,7 @@
 #include "broker/http/message/bearer.hpp"
 #include "broker/http/message/origin.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -219,21 +218,18 @@ Answer store_token(std::shared_ptr<Connection> connection, TokenPut put, std::ui
 Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
   const auto thread = connection->thread_ptr();
   name = std::string(values::bare_token_name(name));
-  const auto query = Query::parse(request->query, {"timeout", "dry_run"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto options = change_options(*query, thread->limits());
-  if (!options) { co_return to_response(options.error()); }
+  const ChangeOptions options = change_options(*request, *thread);
   if (!request->caller) {
     if (const auto checked = check_first(*connection, *request); !checked) { co_return to_response(checked.error()); }
   }
-  const auto passed = co_await pass_barrier(thread, options->timeout_ms);
+  const auto passed = co_await pass_barrier(thread, options.timeout_ms);
   if (!passed) { co_return to_response(passed.error()); }
   // Somebody without a token learns nothing of one that was created meanwhile.
   const auto known = request->caller ? stored_token(*thread, name) : std::nullopt;
   if (!known && request->field("if-match")) {
     co_return to_response(Failure{.kind = FailureKind::expectation_failed, .detail = "there is no token of this name"});
   }
-  auto change = parse_token_put(*request, std::move(name), wall_clock_ms(), known ? known->expires_ms : 0);
+  auto change = token_put_of(std::move(name), request->inputs, wall_clock_ms(), known ? known->expires_ms : 0);
   if (!change) { co_return to_response(change.error()); }
   TokenPut put{.change = *std::move(change), .known = known};
   const auto stored = thread->credentials().table();
@@ -242,22 +238,20 @@ Answer token_put_route(std::shared_ptr<Connection> connection, SharedRequest req
       co_return to_response(checked.error());
     }
   }
-  if (options->is_dry_run) { co_return foresee_token(put, *stored); }
+  if (options.is_dry_run) { co_return foresee_token(put, *stored); }
   if (put.changes_nothing()) { co_return json_response(token_json(put.change.name, *known, {}) + '\n'); }
   if (known && !put.has_its_digest()) { co_return to_response(failure_of(token_exists(put.change.name), Retry::safe)); }
   if (known) { put.change.action = wire::TokenAction::replace; }
   if (!request->caller) { put.change.action = wire::TokenAction::create_first; }
-  co_return co_await store_token(connection, put, options->timeout_ms);
+  co_return co_await store_token(connection, put, options.timeout_ms);
 }
 
 Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
   const auto& thread = connection->thread_ptr();
-  const auto timeout = timeout_of(*request, *thread);
-  if (!timeout) { co_return to_response(timeout.error()); }
   name = std::string(values::bare_token_name(name));
   if (const auto checked = check_token_name(name); !checked) { co_return to_response(checked.error()); }
   wire::TokenChange change{.name = std::move(name), .action = wire::TokenAction::remove};
-  const Written written = co_await change_token(connection, std::move(change), *timeout);
+  const Written written = co_await change_token(connection, std::move(change), timeout_ms_of(*request, *thread));
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
@@ -268,7 +262,6 @@ Answer token_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 Answer tokens_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   std::string json = R"({"tokens":[)";
@@ -283,22 +276,22 @@ Answer tokens_route(std::shared_ptr<Connection> connection, SharedRequest reques
 
 Answer session_begin_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
   if (!is_of_own_origin(*request, connection->http().access())) {
     co_return to_response(forbidden(
         "the cookie of a session counts only for pages of the broker's own origin; send the token in Authorization"));
   }
-  auto token = parse_session(*request);
-  if (!token) { co_return to_response(token.error()); }
-  if (token->empty()) { co_return to_response(unauthenticated()); }
-  const auto owner = co_await find_owner(thread, *token);
+  if (request->has_url_token) { co_return to_response(bad_request("a session cannot begin with a token in the URL")); }
+  const auto in_body = request->inputs[in::kSessionToken];
+  const std::string token = in_body ? std::string(*in_body) : token_in(*request);
+  if (token.empty()) { co_return to_response(unauthenticated()); }
+  const auto owner = co_await find_owner(thread, token);
   if (!owner) { co_return to_response(owner.error()); }
   if (!*owner) { co_return to_response(invalid_token()); }
   std::optional<std::uint64_t> max_age_s;
   if (const std::uint64_t end_ms = (*owner)->expires_ms; end_ms > 0) {
     max_age_s = (end_ms - std::min(end_ms, wall_clock_ms())) / 1000;
   }
-  co_return session_cookie(*connection, *request, *token, max_age_s);
+  co_return session_cookie(*connection, *request, token, max_age_s);
 }
 
 std::string withheld_json(const std::vector<WithheldRight>& rights) {
@@ -311,7 +304,6 @@ std::string withheld_json(const std::vector<WithheldRight>& rights) {
 }
 
 Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest request, std::string /*name*/) {
-  if (const auto refused = refuse_parameters(*request)) { co_return to_response(*refused); }
   const Identity anybody{
       .name = {}, .digest = {}, .grants = {{.verb = wire::Verb::admin, .pattern = {}}}, .expires_ms = 0};
   const Identity& caller = request->caller ? *request->caller : anybody;
@@ -328,7 +320,7 @@ Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest r
 
 Answer session_end_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   // Other parameters, such as those that defeat caches, must not keep anybody signed in.
-  const bool is_conditional = request->query.contains("dry_run=") || request->query.contains("expect=");
+  const bool is_conditional = request->peek("dry_run") || request->peek("expect");
   if (is_conditional) { co_return to_response(bad_request("this route has no conditions and no dry run")); }
   co_return session_cookie(*connection, *request, {}, 0);
 }
@@ -337,6 +329,7 @@ Answer session_end_route(std::shared_ptr<Connection> connection, SharedRequest r
 
 constexpr Operation kTokensOperation{
     .handle = tokens_route,
+    .inputs = {in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List tokens, without their texts",
   "responses": {"200": {"description": "Names and rights.", "content": {"application/json": {"schema": {"type": "object", "required": ["tokens"], "properties": {"tokens": {"type": "array", "items": {"$ref": "#/components/schemas/Token"}}}}}}}}
@@ -345,18 +338,11 @@ constexpr Operation kTokensOperation{
 
 constexpr Operation kTokenPutOperation{
     .handle = token_put_route,
+    .inputs = kTokenPutInputs,
     .description = R"json({
   "summary": "Create or change a token",
   "description": "The first one must be an admin's. From then on, every request needs a token. A PUT with a token's digest replaces its settings.",
-  "parameters": ["timeout", "declared_dry_run"],
-  "requestBody": {"required": true, "content": {"application/json": {"schema": {"type": "object", "required": ["allow"], "properties": {
-    "allow": {"type": "array", "items": {"type": "string"}},
-    "expires": {"type": ["string", "null"], "description": "A duration such as `90d`, or a time."},
-    "in_url": {"type": "boolean", "description": "Accept it as `?access_token=`."},
-    "rate": {"type": "string", "description": "The events that it may publish on each node, such as `20/s`."},
-    "byte_rate": {"type": "string", "description": "The same in bytes, such as `1MiB/s`."},
-    "digest": {"type": "string", "description": "The SHA-256 of a token that the client has made itself."}
-  }}, "example": {"allow": ["admin"]}}}},
+  "example": {"allow": ["admin"]},
   "responses": {
     "200": {"description": "The token was there before, or a dry run.", "content": {"application/json": {"schema": {"oneOf": [{"$ref": "#/components/schemas/Token"}, {"$ref": "#/components/schemas/Foreseen"}]}}}},
     "201": {"description": "Created. `token` is shown only this once.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Token"}}}}
@@ -367,9 +353,9 @@ constexpr Operation kTokenPutOperation{
 
 constexpr Operation kTokenRemoveOperation{
     .handle = token_remove_route,
+    .inputs = {in::kTimeout},
     .description = R"json({
   "summary": "Remove a token",
-  "parameters": ["timeout"],
   "responses": {"204": {"description": "Removed."}},
   "problems": [404, 409, 504, 507]
 })json",
@@ -385,9 +371,10 @@ constexpr Operation kSessionOperation{
 
 constexpr Operation kSessionBeginOperation{
     .handle = session_begin_route,
+    .inputs = {in::kSessionToken},
     .description = R"json({
   "summary": "Turn a token into a cookie, for an EventSource",
-  "requestBody": {"content": {"application/json": {"schema": {"type": "object", "properties": {"token": {"type": "string"}}}, "example": {"token": "weir_ops_SECRET"}}}},
+  "example": {"token": "weir_ops_SECRET"},
   "responses": {"204": {"description": "The cookie is set."}},
   "problems": [401, 403]
 })json",
@@ -395,6 +382,7 @@ constexpr Operation kSessionBeginOperation{
 
 constexpr Operation kSessionEndOperation{
     .handle = session_end_route,
+    .reading = Reading::lenient,
     .description = R"json({
   "summary": "Delete the cookie",
   "responses": {"204": {"description": "Deleted."}}

@@ -1,5 +1,4 @@
-#include "broker/http/routes/topic_delayed_route.hpp"
-
+// Lists the delayed events that wait for a topic (docs/api/publishing.md#delayed-events).
 #include <algorithm>
 #include <utility>
 
@@ -7,8 +6,9 @@
 #include "broker/core/names/topic.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/http/api/event_json.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "values/quantity.hpp"
 
@@ -17,15 +17,15 @@ namespace weir::broker::http {
 namespace {
 
 /// A screenful or two, and at most as many as a list of topics has.
-constexpr std::uint64_t kDelayedLimitDefault = 100;
-constexpr std::uint64_t kDelayedLimitMax = 10'000;
+constexpr auto kDelayedLimit = in::page_size(10'000).otherwise(100);
+constexpr auto kDelayedAfter = in::page_start("after", "4");
 /// A page ends with the event that takes it beyond this size.
 constexpr std::size_t kDelayedPageBytes = std::size_t{1} << 20U;
 
 /// A page while it is filled.
 struct DelayedPage {
   Position after = {};  ///< envelopes up to here are dealt with
-  std::uint64_t events_left = kDelayedLimitDefault;
+  std::uint64_t events_left = 0;
   std::string events = {};
   bool has_more = false;
 
@@ -46,17 +46,9 @@ struct DelayedPage {
 
 std::expected<DelayedPage, Failure> parse_delayed(const Request& request, std::string_view topic) {
   if (const auto checked = check_topic(topic); !checked) { return refuse(checked.error()); }
-  const auto query = Query::parse(request.query, {"after", "limit", "timeout"});
-  if (!query) { return refuse(query.error()); }
-  const auto after = parse_unsigned(query->get("after").value_or("0"));
-  if (!after) { return refuse("after must be the 'next' of this route's last response"); }
-  DelayedPage page{.after = Position{*after}};
-  if (const auto limit = query->get("limit")) {
-    const auto count = values::parse_count(*limit, 1, kDelayedLimitMax);
-    if (!count) { return refuse("limit must be " + count.error()); }
-    page.events_left = *count;
-  }
-  return page;
+  const auto after = parse_unsigned(request.inputs[kDelayedAfter].value_or("0"));
+  if (!after) { return invalid_value("after", "the 'next' of this route's last response"); }
+  return DelayedPage{.after = Position{*after}, .events_left = request.inputs[kDelayedLimit]};
 }
 
 /// The first read starts at the beginning whatever is asked, and gives the index that the later ones need.
@@ -98,9 +90,9 @@ Answer delayed_route(std::shared_ptr<Connection> connection, SharedRequest reque
 
 constexpr Operation kDelayedOperation{
     .handle = delayed_route,
+    .inputs = {kDelayedAfter, kDelayedLimit, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List the delayed events that wait for a topic",
-  "parameters": ["delayed_after", "topics_limit"],
   "responses": {"200": {"description": "A page, in the order in which they are stored.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/DelayedPage"}}}}}
 })json",
 };

@@ -208,21 +208,8 @@ Answer tally_losses(std::shared_ptr<NetThread> thread, Pattern pattern, Settings
 
 }  // namespace
 
-std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits) {
-  const auto timeout = parse_timeout(query.get("timeout"), limits.publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
-  const auto is_dry_run = values::parse_bool(query.get("dry_run").value_or("false"));
-  if (!is_dry_run) { return refuse("dry_run must be " + is_dry_run.error()); }
-  const auto is_copy = values::parse_bool(query.get("copy").value_or("false"));
-  if (!is_copy) { return refuse("copy must be " + is_copy.error()); }
-  return ChangeOptions{.timeout_ms = *timeout, .is_dry_run = *is_dry_run, .is_copy = *is_copy};
-}
-
-std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits) {
-  const auto query = request.method == Method::put ? Query::parse(request.query, {"timeout", "dry_run", "copy"})
-                                                   : Query::parse(request.query, {"timeout", "dry_run"});
-  if (!query) { return refuse(query.error()); }
-  return change_options(*query, limits);
+ChangeOptions change_options(const Request& request, const NetThread& thread) {
+  return {.timeout_ms = timeout_ms_of(request, thread), .is_dry_run = request.inputs[in::kDryRun]};
 }
 
 void add_capacity(Response& response, const CapacityUses& uses) {

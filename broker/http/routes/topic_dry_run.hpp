@@ -9,7 +9,7 @@
 
 #include "broker/core/features/admin/capacity.hpp"
 #include "broker/core/names/topic.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/route.hpp"
 #include "wire/topic.hpp"
 
@@ -18,12 +18,9 @@ namespace weir::broker::http {
 struct ChangeOptions {
   std::uint32_t timeout_ms = 0;
   bool is_dry_run = false;
-  bool is_copy = false;  ///< of a standby
 };
-/// The parameters `timeout` and `dry_run`.
-[[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Query& query, const HttpLimits& limits);
-/// For a request that has no others.
-[[nodiscard]] std::expected<ChangeOptions, Failure> change_options(const Request& request, const HttpLimits& limits);
+/// The inputs `timeout` and `dry_run`.
+[[nodiscard]] ChangeOptions change_options(const Request& request, const NetThread& thread);
 
 /// Adds the member `capacity` to the response of any dry run, unless that has failed or there is no use.
 void add_capacity(Response& response, const CapacityUses& uses);

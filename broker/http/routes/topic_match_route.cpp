@@ -1,5 +1,4 @@
-#include "broker/http/routes/topic_match_route.hpp"
-
+// Removes the topics that match a pattern, in bounded steps (docs/api/topics.md).
 #include <utility>
 #include <variant>
 #include <vector>
@@ -7,6 +6,7 @@
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/text/json_text.hpp"
@@ -20,6 +20,9 @@ namespace {
 
 /// So many removals share a few log entries, and delay other writes by milliseconds.
 constexpr std::size_t kStepRemovalsMax = 1000;
+
+constexpr auto kMatch = in::text("match", "jobs/**", "The pattern of the topics to remove.").required();
+constexpr auto kMatchAfter = in::page_start("after", "jobs/17");
 
 struct RemovalStep {
   Pattern pattern;
@@ -48,20 +51,16 @@ struct RemovalTally {
   }
 };
 
-std::expected<RemovalStep, Failure> parse_removal(const Request& request, const HttpLimits& limits) {
-  const auto query = Query::parse(request.query, {"match", "after", "timeout", "dry_run"});
-  if (!query) { return refuse(query.error()); }
-  const auto match = query->get("match");
-  if (!match) { return refuse("name the topics to remove with a pattern: ?match=jobs/**"); }
-  auto pattern = Pattern::parse(*match);
+std::expected<RemovalStep, Failure> parse_removal(const Request& request, const NetThread& thread) {
+  auto pattern = Pattern::parse(request.inputs[kMatch]);
   if (!pattern) { return refuse("match: " + pattern.error()); }
-  const auto options = change_options(*query, limits);
-  if (!options) { return std::unexpected(options.error()); }
-  if (options->is_dry_run && query->get("after")) {
+  const ChangeOptions options = change_options(request, thread);
+  if (options.is_dry_run && request.inputs[kMatchAfter]) {
     return refuse("a dry run covers all topics, and takes no `after`");
   }
-  return RemovalStep{
-      .pattern = *std::move(pattern), .after = std::string(query->get("after").value_or("")), .options = *options};
+  return RemovalStep{.pattern = *std::move(pattern),
+                     .after = std::string(request.inputs[kMatchAfter].value_or("")),
+                     .options = options};
 }
 
 /// Reads a page in each turn of the core. It stops only at a match, as the caller may have no right to see other names.
@@ -106,7 +105,7 @@ boost::asio::awaitable<RemovalTally> remove_together(ClientSession& session, con
 
 Answer topics_remove_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto step = parse_removal(*request, thread->limits());
+  const auto step = parse_removal(*request, *thread);
   if (!step) { co_return to_response(step.error()); }
   const auto allowed = authorize(request->caller, wire::Verb::topic, step->pattern.text());
   if (!allowed) { co_return to_response(allowed.error()); }
@@ -142,10 +141,11 @@ Answer topics_remove_route(std::shared_ptr<Connection> connection, SharedRequest
 
 constexpr Operation kTopicsRemoveOperation{
     .handle = topics_remove_route,
+    .inputs = {kMatch, kMatchAfter, in::kTimeout,
+               in::kDryRun.about("Change nothing, and respond with a DryRun: what would be deleted.")},
     .description = R"json({
   "summary": "Remove up to 1,000 topics that match a pattern",
   "description": "Repeat it with `after` while the response has `next`. The pattern's defaults stay.",
-  "parameters": ["match", "match_after", "timeout", "topic_dry_run"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "One step is done.", "content": {"application/json": {"schema": {"anyOf": [{"type": "object", "required": ["removed"], "properties": {"removed": {"type": "integer"}, "next": {"type": "string"}}}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
   "problems": [504, 507]

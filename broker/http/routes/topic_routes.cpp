@@ -1,6 +1,4 @@
 // Topics: lists, shows, creates, changes and removes them (docs/design/state.md#topics).
-#include "broker/http/routes/topic_routes.hpp"
-
 #include <algorithm>
 #include <span>
 #include <utility>
@@ -13,8 +11,9 @@
 #include "broker/http/api/topic_level.hpp"
 #include "broker/http/api/topic_settings.hpp"
 #include "broker/http/connection/body_writer.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/http/routes/topic_dry_run.hpp"
 #include "broker/http/routes/topic_json.hpp"
@@ -36,6 +35,17 @@ namespace asio = boost::asio;
 constexpr std::uint64_t kTopicsLimitMax = 10'000;
 /// The entries of a level wait in memory until its totals are known, so a level always has a limit.
 constexpr std::uint64_t kLevelLimitDefault = 1000;
+
+constexpr auto kTopicsPrefix = in::text("prefix", "orders/", "Only topics whose names begin with this.");
+constexpr auto kTopicsLimit = in::page_size(kTopicsLimitMax);
+constexpr auto kTopicsAfter = in::text("after", "invoices", "`next_after` of the page before.");
+constexpr auto kDelimiter =
+    in::choice("delimiter", "/", "List one level: topics further down are summed up in `branches`.");
+constexpr auto kTopicCopy =
+    in::flag("copy", "For standbys, with an admin's token: create the topic whatever quotas say.")
+        .like("false")
+        .otherwise(false);
+constexpr auto kTopicDryRun = in::kDryRun.about("Change nothing, and respond with a DryRun: what would be deleted.");
 
 /// Builds the text of a list of topics, page by page.
 class TopicsText {
@@ -74,27 +84,15 @@ struct Listing {
   std::optional<TopicLevel> level;     ///< with `delimiter`
 };
 
-std::expected<Listing, Failure> parse_listing(const Request& request) {
-  const auto query = Query::parse(request.query, {"prefix", "limit", "after", "delimiter", "timeout"});
-  if (!query) { return std::unexpected(bad_request(query.error())); }
-  Listing listing{.visible = VisibleTopics(request.caller, std::string(query->get("prefix").value_or(""))),
-                  .after = std::string(query->get("after").value_or("")),
-                  .limit = std::nullopt,
+Listing listing_of(const Request& request) {
+  const std::string prefix(request.inputs[kTopicsPrefix].value_or(""));
+  Listing listing{.visible = VisibleTopics(request.caller, prefix),
+                  .after = std::string(request.inputs[kTopicsAfter].value_or("")),
+                  .limit = request.inputs[kTopicsLimit],
                   .level = std::nullopt};
-  if (const auto limit = query->get("limit")) {
-    listing.limit = parse_unsigned(*limit);
-    if (!listing.limit || *listing.limit == 0 || *listing.limit > kTopicsLimitMax) {
-      return std::unexpected(bad_request("limit must be a number from 1 to " + std::to_string(kTopicsLimitMax) +
-                                         ", not '" + std::string(*limit) + "'; get the next ones with after="));
-    }
-  }
-  if (const auto delimiter = query->get("delimiter")) {
-    if (*delimiter != "/") {
-      return std::unexpected(bad_request("delimiter must be '/', which separates the levels of a topic"));
-    }
+  if (request.inputs.has(kDelimiter)) {
     // The totals cover the pages before this one too, so the listing itself starts at the beginning.
-    listing.level.emplace(query->get("prefix").value_or("").size(), std::exchange(listing.after, {}),
-                          listing.limit.value_or(kLevelLimitDefault));
+    listing.level.emplace(prefix.size(), std::exchange(listing.after, {}), listing.limit.value_or(kLevelLimitDefault));
   }
   return listing;
 }
@@ -254,28 +252,28 @@ Answer change(std::shared_ptr<Connection> connection, SharedRequest request, wir
   auto name = parse_topic_or_pattern(asked.topic);
   if (!name) { co_return to_response(name.error()); }
   asked.topic = *std::move(name);
-  const auto options = change_options(*request, thread->limits());
-  if (!options) { co_return to_response(options.error()); }
-  const Decision marked = options->is_copy ? mark_as_copy(asked, connection->session()->caller()) : Decision{};
+  const ChangeOptions options = change_options(*request, *thread);
+  const Decision marked =
+      request->inputs[kTopicCopy] ? mark_as_copy(asked, connection->session()->caller()) : Decision{};
   if (!marked) { co_return to_response(marked.error()); }
-  const Decision conditioned = co_await add_condition(thread, *request, asked, options->timeout_ms);
+  const Decision conditioned = co_await add_condition(thread, *request, asked, options.timeout_ms);
   if (!conditioned) { co_return to_response(conditioned.error()); }
-  const auto added = co_await add_kafka_configs(thread, request->body, asked, options->timeout_ms);
+  const auto added = co_await add_kafka_configs(thread, request->body, asked, options.timeout_ms);
   if (!added) { co_return to_response(added.error()); }
-  const Decision guarded = co_await guard_omissions(thread, request->body, asked, *options);
+  const Decision guarded = co_await guard_omissions(thread, request->body, asked, options);
   if (!guarded) { co_return to_response(guarded.error()); }
-  const auto settled = co_await settle_quota(connection, asked, options->timeout_ms);
+  const auto settled = co_await settle_quota(connection, asked, options.timeout_ms);
   if (!settled) { co_return to_response(settled.error()); }
   const auto assumed = parse_assumed(request->body);
   if (!assumed) { co_return to_response(assumed.error()); }
-  if (options->is_dry_run) { co_return co_await dry_run_change(thread, asked, *assumed, options->timeout_ms); }
+  if (options.is_dry_run) { co_return co_await dry_run_change(thread, asked, *assumed, options.timeout_ms); }
   if (!assumed->empty()) { co_return to_response(bad_request("assuming goes with dry_run=true")); }
-  const Written written = co_await write_for(*connection, asked, options->timeout_ms);
+  const Written written = co_await write_for(*connection, asked, options.timeout_ms);
   if (!written) { co_return to_response(written.error()); }
   const wire::Outcome& outcome = *written;
   if (!std::holds_alternative<wire::Refused>(outcome)) {
     // The next request to this node then sees the change, which is committed even if the barrier times out.
-    static_cast<void>(co_await pass_barrier(thread, options->timeout_ms));
+    static_cast<void>(co_await pass_barrier(thread, options.timeout_ms));
   }
   const auto known = co_await thread->gateway().call(&Node::topic, asked.topic);
   const auto status = co_await thread->status();
@@ -297,12 +295,10 @@ Answer make_sure_of(std::shared_ptr<Connection> connection, SharedRequest reques
 }
 
 Answer topics_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
-  auto listing = parse_listing(*request);
-  if (!listing) { co_return to_response(listing.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   const auto thread = connection->thread_ptr();
-  const auto asked = std::make_shared<Listing>(*std::move(listing));
+  const auto asked = std::make_shared<Listing>(listing_of(*request));
   if (asked->level || asked->limit) {
     auto listed = asked->level ? one_level(thread, asked) : limited(thread, asked);
     co_return co_await std::move(listed);
@@ -321,7 +317,6 @@ Answer topics_route(std::shared_ptr<Connection> connection, SharedRequest reques
 /// Those of one pattern, or all if it is empty.
 Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string pattern) {
   const auto& thread = connection->thread_ptr();
-  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
   if (pattern.empty()) {
@@ -338,7 +333,6 @@ Answer defaults_route(std::shared_ptr<Connection> connection, SharedRequest requ
 
 Answer topic_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string name) {
   const auto& thread = connection->thread_ptr();
-  if (const auto timeout = timeout_of(*request, *thread); !timeout) { co_return to_response(timeout.error()); }
   const auto parsed = parse_topic_or_pattern(name);
   if (!parsed) { co_return to_response(parsed.error()); }
   const std::string& topic = *parsed;
@@ -383,15 +377,16 @@ Answer topic_remove_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 constexpr Operation kTopicsOperation{
     .handle = topics_route,
+    .inputs = {kTopicsPrefix, kTopicsLimit, kTopicsAfter, kDelimiter, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List topics",
-  "parameters": ["prefix", "topics_limit", "topics_after", "delimiter"],
   "responses": {"200": {"description": "The topics that the caller may see, by name.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Topics"}}}}}
 })json",
 };
 
 constexpr Operation kDefaultsOperation{
     .handle = defaults_route,
+    .inputs = {in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List the defaults of patterns",
   "responses": {"200": {"description": "Those that the caller may see, the most specific first.", "content": {"application/json": {"schema": {"type": "object", "required": ["defaults"], "properties": {"defaults": {"type": "array", "items": {"$ref": "#/components/schemas/Defaults"}}, "auto_create": {"const": false, "description": "Only if publishing creates no topic."}}}}}}}
@@ -400,6 +395,7 @@ constexpr Operation kDefaultsOperation{
 
 constexpr Operation kTopicOperation{
     .handle = topic_route,
+    .inputs = {in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "Show a topic",
   "responses": {"200": {"description": "Its size and settings.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicOrDefaults"}}}}},
@@ -409,10 +405,10 @@ constexpr Operation kTopicOperation{
 
 constexpr Operation kTopicPutOperation{
     .handle = topic_put_route,
+    .inputs = {in::kTimeout, kTopicDryRun, kTopicCopy},
     .description = R"json({
   "summary": "Create a topic, or replace its settings",
   "description": "With a pattern in place of the name, this and the other methods refer to the defaults of all topics that match. If leaving a setting out would keep events or ids for less long, the response is 409; `null` resets it.",
-  "parameters": ["timeout", "topic_dry_run", "topic_copy"],
   "requestBody": {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"retention": {"age": "7d"}}}}},
   "headers": ["Weir-Durability"],
   "responses": {
@@ -425,9 +421,9 @@ constexpr Operation kTopicPutOperation{
 
 constexpr Operation kTopicChangeOperation{
     .handle = topic_change_route,
+    .inputs = {in::kTimeout, kTopicDryRun},
     .description = R"json({
   "summary": "Change some settings of a topic",
-  "parameters": ["timeout", "topic_dry_run"],
   "requestBody": {"required": true, "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TopicSettings"}, "example": {"dedup": "12h"}}}},
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Changed.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/TopicOrDefaults"}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
@@ -437,9 +433,9 @@ constexpr Operation kTopicChangeOperation{
 
 constexpr Operation kTopicRemoveOperation{
     .handle = topic_remove_route,
+    .inputs = {in::kTimeout, kTopicDryRun},
     .description = R"json({
   "summary": "Remove a topic with its events and ids; of a pattern, only the defaults",
-  "parameters": ["timeout", "topic_dry_run"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Removed.", "content": {"application/json": {"schema": {"anyOf": [{"$ref": "#/components/schemas/TopicRemoved"}, {"$ref": "#/components/schemas/DryRun"}]}}}}},
   "problems": [404, 409, 504, 507]

@@ -1,11 +1,11 @@
-#include "broker/http/routes/topic_usage_route.hpp"
-
+// Shows how much of a pattern's quota is used (docs/api/topics.md#quotas).
 #include <utility>
 
 #include "broker/http/api/topic_defaults.hpp"
 #include "broker/http/api/topic_quota.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "values/quantity.hpp"
@@ -16,7 +16,9 @@ namespace weir::broker::http {
 namespace {
 
 /// A page is read in one turn of the core.
-constexpr std::uint64_t kUsageRowsMax = 10'000;
+constexpr auto kUsageLimit = in::page_size(10'000);
+constexpr auto kUsageFrom = in::page_start("from", "acme");
+constexpr auto kTenant = in::text("tenant", "acme", "Only this tenant's row.");
 
 struct UsageRequest {
   UsageQuery query;
@@ -26,20 +28,17 @@ struct UsageRequest {
 std::expected<UsageRequest, Failure> parse_usage(const Request& request, std::string_view name) {
   auto pattern = parse_topic_or_pattern(name);
   if (!pattern) { return std::unexpected(std::move(pattern.error())); }
-  const auto query = Query::parse(request.query, {"tenant", "from", "limit", "timeout"});
-  if (!query) { return refuse(query.error()); }
+  const Inputs& given = request.inputs;
   UsageRequest asked;
   asked.query.pattern = *std::move(pattern);
-  asked.query.from = query->get("from").value_or("");
-  if (const auto limit = query->get("limit")) {
-    const auto count = values::parse_count(*limit, 1, kUsageRowsMax);
-    if (!count) { return refuse("limit must be " + count.error()); }
-    asked.query.count_max = *count;
-  }
-  if (const auto tenant = query->get("tenant")) {
-    if (query->get("from") || query->get("limit")) { return refuse("tenant cannot be combined with from or limit"); }
+  asked.query.from = given[kUsageFrom].value_or("");
+  asked.query.count_max = given[kUsageLimit].value_or(asked.query.count_max);
+  if (const auto tenant = given[kTenant]) {
+    if (given.has(kUsageFrom) || given.has(kUsageLimit)) {
+      return refuse("tenant cannot be combined with from or limit");
+    }
     if (tenant->contains('/') || !check_topic(*tenant)) {
-      return refuse("tenant must be one level of a topic's name, not " + values::quoted(*tenant));
+      return invalid_value(kTenant.name, "one level of a topic's name", *tenant);
     }
     asked.tenant = *tenant;
     asked.query.from = *tenant;
@@ -86,9 +85,9 @@ Answer usage_route(std::shared_ptr<Connection> connection, SharedRequest request
 
 constexpr Operation kUsageOperation{
     .handle = usage_route,
+    .inputs = {kTenant, kUsageFrom, kUsageLimit, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "Show how much of a pattern's quota is used",
-  "parameters": ["tenant", "usage_from", "topics_limit"],
   "responses": {"200": {"description": "A row for each tenant, by name.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Usage"}}}}},
   "problems": [404]
 })json",

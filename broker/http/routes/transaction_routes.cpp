@@ -1,5 +1,4 @@
-#include "broker/http/routes/transaction_routes.hpp"
-
+// Lists, shows and aborts the transactions of Kafka's clients (docs/api/cluster.md#kafka-transactions).
 #include <utility>
 #include <variant>
 
@@ -8,8 +7,9 @@
 #include "broker/http/api/answers.hpp"
 #include "broker/http/api/publish_request.hpp"
 #include "broker/http/api/record_fields.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/routes/consistency.hpp"
+#include "broker/http/routes/operations.hpp"
 #include "broker/http/routes/route_parts.hpp"
 #include "broker/runtime/time_text.hpp"
 #include "broker/service/access/authorize.hpp"
@@ -23,6 +23,15 @@ namespace {
 
 /// The default too. A page then has less than 2 MiB, whatever its ids are.
 constexpr std::uint64_t kTransactionRowsMax = 1000;
+
+constexpr auto kTransactionsLimit = in::page_size(kTransactionRowsMax).otherwise(kTransactionRowsMax);
+constexpr auto kTransactionsFrom = in::page_start("from", "YmlsbGluZy0x");
+constexpr auto kTransactionalId =
+    in::text("id", "billing-1", "The producer's `transactional.id`. The token needs `txn:` for it.")
+        .with(kSpaced)
+        .required();
+constexpr auto kTransactionNumber =
+    in::text("number", "0", "Only the transaction with this number. Without it, or with 0, whichever is open.");
 
 std::string_view transaction_state_name(TransactionState state) {
   switch (state) {
@@ -90,24 +99,17 @@ std::string transactions_json(const TransactionPage& page) {
 }
 
 std::expected<TransactionQuery, Failure> parse_transactions(const Request& request) {
-  const auto query = Query::parse(request.query, {"from", "limit", "timeout"});
-  if (!query) { return refuse(query.error()); }
-  auto from = values::decode_base64(query->get("from").value_or(""));
-  if (!from) { return refuse("from must be the 'next' of this route's last response"); }
-  TransactionQuery asked{.from = *std::move(from), .only_active = true, .count_max = kTransactionRowsMax};
-  if (const auto limit = query->get("limit")) {
-    const auto count = values::parse_count(*limit, 1, kTransactionRowsMax);
-    if (!count) { return refuse("limit must be " + count.error()); }
-    asked.count_max = *count;
-  }
-  return asked;
+  auto from = values::decode_base64(request.inputs[kTransactionsFrom].value_or(""));
+  if (!from) { return invalid_value("from", "the 'next' of this route's last response"); }
+  return TransactionQuery{
+      .from = *std::move(from), .only_active = true, .count_max = request.inputs[kTransactionsLimit]};
 }
 
 /// The id is not in the path, where clients would resolve ids such as `..`.
-std::expected<std::string, Failure> authorized_transactional_id(const Request& request, const Query& query) {
-  const std::string_view id = query.get_text("id").value_or("");
+std::expected<std::string, Failure> authorized_transactional_id(const Request& request) {
+  const std::string_view id = request.inputs[kTransactionalId];
   if (id.empty() || id.size() > wire::kKafkaNameBytesMax || id.contains('\0')) {
-    return refuse("id must be a transactional id: 1 to 255 bytes, none of them zero");
+    return invalid_value("id", "a transactional id: 1 to 255 bytes, none of them zero");
   }
   const Decision allowed = authorize(request.caller, wire::Verb::transaction, id);
   if (!allowed) { return std::unexpected(allowed.error()); }
@@ -120,17 +122,13 @@ struct TransactionAbort {
 };
 
 std::expected<TransactionAbort, Failure> parse_transaction_abort(const Request& request, const NetThread& thread) {
-  const auto query = Query::parse(request.query, {"id", "number", "timeout"});
-  if (!query) { return refuse(query.error()); }
-  const auto id = authorized_transactional_id(request, *query);
+  const auto id = authorized_transactional_id(request);
   if (!id) { return std::unexpected(id.error()); }
-  const auto timeout = parse_timeout(query->get("timeout"), thread.limits().publish_timeout_ms);
-  if (!timeout) { return std::unexpected(timeout.error()); }
-  const auto number = values::parse_count(query->get("number").value_or("0"), 0, kNumberLimit - 1);
-  if (!number) { return refuse("number must be the 'number' of a transaction"); }
+  const auto number = values::parse_count(request.inputs[kTransactionNumber].value_or("0"), 0, kNumberLimit - 1);
+  if (!number) { return invalid_value("number", "the 'number' of a transaction"); }
   return TransactionAbort{
       .change = {.action = wire::KafkaAction::cancel_transaction, .transactor = {.id = *id, .observed = *number}},
-      .timeout_ms = *timeout};
+      .timeout_ms = timeout_ms_of(request, thread)};
 }
 
 /// Reads on to the first row beyond the page, so that `next` too is an id that the caller may see.
@@ -165,9 +163,7 @@ Answer transactions_route(std::shared_ptr<Connection> connection, SharedRequest 
 
 Answer transaction_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
   const auto& thread = connection->thread_ptr();
-  const auto query = Query::parse(request->query, {"id", "timeout"});
-  if (!query) { co_return to_response(bad_request(query.error())); }
-  const auto id = authorized_transactional_id(*request, *query);
+  const auto id = authorized_transactional_id(*request);
   if (!id) { co_return to_response(id.error()); }
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
@@ -198,18 +194,18 @@ Answer transaction_abort_route(std::shared_ptr<Connection> connection, SharedReq
 
 constexpr Operation kTransactionsOperation{
     .handle = transactions_route,
+    .inputs = {kTransactionsFrom, kTransactionsLimit, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "List Kafka transactions that are open or being published",
-  "parameters": ["transactions_from", "transactions_limit"],
   "responses": {"200": {"description": "A page of those for which the token has `txn:`, by id.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/TransactionPage"}}}}}
 })json",
 };
 
 constexpr Operation kTransactionOperation{
     .handle = transaction_route,
+    .inputs = {kTransactionalId, in::kConsistency, in::kTimeout},
     .description = R"json({
   "summary": "Show the latest transaction of a transactional id",
-  "parameters": ["transactional_id"],
   "responses": {"200": {"description": "The transaction.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Transaction"}}}}},
   "problems": [404]
 })json",
@@ -217,9 +213,9 @@ constexpr Operation kTransactionOperation{
 
 constexpr Operation kTransactionAbortOperation{
     .handle = transaction_abort_route,
+    .inputs = {kTransactionalId, kTransactionNumber, in::kTimeout},
     .description = R"json({
   "summary": "Abort an open transaction, and fence its producer",
-  "parameters": ["transactional_id", "transaction_number", "timeout"],
   "headers": ["Weir-Durability"],
   "responses": {"200": {"description": "Aborted: only the id and the state.", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/Transaction"}}}}},
   "problems": [404, 409, 504]

@@ -250,6 +250,13 @@ JsonObject& JsonObject::raw(std::string_view name, std::string_view json) {
   return *this;
 }
 
+JsonObject& JsonObject::texts(std::string_view name, const std::vector<std::string>& values) {
+  JsonArray elements = array(name);
+  for (const std::string& value : values) { elements.text(value); }
+  elements.end();
+  return *this;
+}
+
 void add_last_member(std::string& text, std::string_view name, std::string_view json) {
   text.insert(text.rfind('}'), std::string(",\"").append(name).append("\":").append(json));
 }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace weir::broker::http {
@@ -44,6 +45,28 @@ inline constexpr std::size_t kJsonListedMax = 65'537;
 /// Adds a member to the object that `text` ends with, which has others. A line break may follow it.
 void add_last_member(std::string& text, std::string_view name, std::string_view json);
 
+/// Writes one JSON array, element by element, to the end of `out`.
+class JsonArray {
+ public:
+  explicit JsonArray(std::string& out) : out_(out) { out_ += '['; }
+
+  /// Begins an element, which the caller appends to the result.
+  [[nodiscard]] std::string& next() { return std::exchange(first_, false) ? out_ : out_ += ','; }
+  JsonArray& text(std::string_view value) {
+    append_json_string(next(), value);
+    return *this;
+  }
+  JsonArray& raw(std::string_view json) {
+    next() += json;
+    return *this;
+  }
+  void end() { out_ += ']'; }
+
+ private:
+  std::string& out_;
+  bool first_ = true;
+};
+
 /// Writes one JSON object, member by member, to the end of `out`.
 class JsonObject {
  public:
@@ -54,6 +77,9 @@ class JsonObject {
   JsonObject& number(std::string_view name, std::uint64_t value);
   JsonObject& number_or_null(std::string_view name, std::optional<std::uint64_t> value);
   JsonObject& raw(std::string_view name, std::string_view json);
+  JsonObject& texts(std::string_view name, const std::vector<std::string>& values);
+  /// End the array before the next member.
+  [[nodiscard]] JsonArray array(std::string_view name) { return JsonArray(raw(name, "").out_); }
   void end() { out_ += '}'; }
 
  private:

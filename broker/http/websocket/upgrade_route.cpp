@@ -1,6 +1,7 @@
-#include "broker/http/websocket/upgrade_route.hpp"
-
+// The route that is only a WebSocket (docs/api/websocket.md).
 #include "broker/http/api/problem.hpp"
+#include "broker/http/api/read_query.hpp"
+#include "broker/http/routes/operations.hpp"
 
 namespace weir::broker::http {
 
@@ -16,10 +17,12 @@ Answer upgrade_route(std::shared_ptr<Connection> /*connection*/, SharedRequest /
 
 constexpr Operation kWebsocketOperation{
     .handle = upgrade_route,
+    .inputs = kReadInputs,
+    .reading = Reading::by_handler,
     .description = R"json({
   "summary": "Open a WebSocket (see /asyncapi.json)",
-  "description": "With `topic` and the other parameters of a read, it subscribes at once.",
-  "parameters": ["ws_topic", "prefer_query"],
+  "description": "With `topic` and the other parameters of a read, it subscribes at once. With `cloudevents.json`, `topic` alone is the topic of events that name none.",
+  "x-unknown-parameters": "ignored",
   "responses": {"101": {"description": "The connection is a WebSocket."}},
   "problems": [426]
 })json",

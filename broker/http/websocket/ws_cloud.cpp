@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "broker/http/api/cloud_event.hpp"
-#include "broker/http/message/query.hpp"
+#include "broker/http/inputs/reader.hpp"
 #include "broker/http/text/json_text.hpp"
 #include "broker/service/write/json_check.hpp"
 
@@ -12,9 +12,8 @@ namespace weir::broker::http {
 CloudMessages::CloudMessages(const Request& request, const std::optional<std::string>& name)
     : connection_(request.field("sec-websocket-key").value_or("")), topic_(name.value_or("")) {
   if (!topic_.empty()) { return; }
-  if (const auto query = Query::parse(request.query, {"topic", "prefer"})) {
-    topic_ = query->get("topic").value_or("");
-  }
+  const auto given = request.read_url({in::kTopics}, Unknown::ignored);
+  if (const auto topics = given.value_or(Inputs())[in::kTopics]; topics.size() == 1) { topic_ = topics.front(); }
 }
 
 WsOperation CloudMessages::parse(std::string_view text, const HttpLimits& limits) {

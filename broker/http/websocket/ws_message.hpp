@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "broker/http/api/batch_request.hpp"
 #include "broker/http/api/event_json.hpp"
@@ -81,15 +83,38 @@ struct WsRefused {
 using WsOperation = std::variant<WsSubscribe, WsCredit, WsPublish, WsCommit, WsClaim, WsBatch, WsUnsubscribe, WsAuth,
                                  WsPing, WsRefused, wire::PublishMessage>;
 
+/// A message of a client, taken apart.
+struct WsRequest {
+  std::vector<JsonMember> members;  ///< without `op` and `rid`, which all messages have
+  std::optional<std::uint64_t> rid;
+  std::optional<std::uint64_t> sid;
+  const HttpLimits& limits;
+  const Lineage& lineage;
+  std::uint64_t now_ms = 0;
+  Inputs given = {};
+
+  [[nodiscard]] WsRefused refuse(Failure failure) const { return {rid, sid, std::move(failure)}; }
+};
+
+struct WsMessageType {
+  std::string_view op;
+  std::string_view summary;
+  InputList inputs;
+  std::string_view example;  ///< its members after `op`
+  /// Gets a frame whose inputs are read.
+  WsOperation (*parse)(const WsRequest& frame);
+  bool has_event = false;  ///< its other members are those of an event
+};
+
+/// All that a client can send.
+[[nodiscard]] std::span<const WsMessageType> ws_message_types();
+
 /// `now_ms`: for `from=1h`. `lineage`: for the cursors of commits.
 [[nodiscard]] WsOperation parse_operation(std::string_view frame, const HttpLimits& limits, std::uint64_t now_ms,
                                           const Lineage& lineage = {});
 /// Publishes this event, whose topic is not checked yet. `expected`: the topic's next offset, if that matters.
 [[nodiscard]] WsOperation publish_of(EventInput&& event, std::optional<std::uint64_t> rid,
                                      std::optional<Offset> expected);
-/// The defaults of a subscription.
-[[nodiscard]] ReadQuery websocket_plan(const HttpLimits& limits);
-
 [[nodiscard]] std::string subscribed_frame(std::uint64_t sid, std::string_view cursor, std::string_view node);
 void append_event_frame(std::string& out, std::uint64_t sid, const ReadEvent& event, const EventShape& shape);
 /// `event`: the event as append_event_json() writes it.

@@ -274,7 +274,7 @@ def rows(table):
 
 def known_frames():
     """The values of `op` that the broker takes."""
-    return set(re.findall(r'\*op == "([a-z]+)"', (ROOT / "broker/http/websocket/ws_message.cpp").read_text()))
+    return set(re.findall(r'^    \{"([a-z]+)",', (ROOT / "broker/http/websocket/ws_message.cpp").read_text(), re.M))
 
 
 def known_commands(*parents):

@@ -100,7 +100,7 @@ class RateLimits(unittest.TestCase):
     def test_what_is_no_rate_is_refused(self):
         for member in ("rate", "byte_rate"):
             for value in (200, "200", "0/s", "-1/s", "200/m", "/s", "", True, "9" * 30 + "/s"):
-                self.assertIn(f"'{member}' must be", self.put_token("bad", **{member: value}).json()["detail"], value)
+                self.assertIn(f"{member} must be", self.put_token("bad", **{member: value}).json()["detail"], value)
         for value, words in {"20": "such as 20/s", "20/s": "need a key"}.items():
             self.assertIn(words, weir(self.admin, "config", "show", "--jwt-rate", value).stderr)
 

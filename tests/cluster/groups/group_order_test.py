@@ -211,7 +211,7 @@ class Order(ApiCase):
             self.assertEqual(response.status, status, f"{order}: {response!r}")
 
     def test_bad_settings_create_nothing(self) -> None:
-        bad = [{"order": order} for order in ("", "KEY", "fifo", 1, True, ["key"])]
+        bad = [{"order": order} for order in ("", "keys", "fifo", 1, True, ["key"])]
         bad += [{"order": "key", "lanes": lanes} for lanes in (0, -1, 1025, 1.5, "many", 2**32 + 1)]
         for settings in (*bad, {"lanes": 4}, {"order": None, "lanes": 4}):
             self.refused(400, "bad-request", "PUT", self.path(), {"pattern": self.topic, **settings})

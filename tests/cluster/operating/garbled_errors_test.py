@@ -86,7 +86,7 @@ class Garbled(unittest.TestCase):
                 "unknown-member",
                 "colour",
             ),
-            (("PUT", "/v1/topics/plain", {"dedup": "red"}), 400, None, None),
+            (("PUT", "/v1/topics/plain", {"dedup": "red"}), 400, "invalid-value", "dedup"),
         ):
             with self.subTest(request):
                 problem = ask(*request).json()
