@@ -53,14 +53,13 @@ Response batch_response(const PublishRequest& publish, const wire::Published& pu
   std::string& body = response.body;
   Tally tally;
   JsonObject object(body);
-  object.text("topic", publish.topic).raw("results", "[");
+  JsonArray elements = object.text("topic", publish.topic).array("results");
   for (std::size_t i = 0; i < published.results.size(); ++i) {
     const wire::EventResult& result = published.results[i];
     tally.add(result);
-    if (i > 0) { body += ','; }
-    append_line_result(body, result, publish.ids[i]);
+    append_line_result(elements.next(), result, publish.ids[i]);
   }
-  body += ']';
+  elements.end();
   tally.append_counts(object);
   object.text_or_null("cursor", tally.cursor(epoch)).end();
   body += '\n';

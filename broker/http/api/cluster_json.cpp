@@ -76,33 +76,21 @@ std::string_view durability_claim(const NodeStatus& status) {
   return status.warnings.durability.empty() ? "quorum-disk" : "quorum-memory";
 }
 
-std::string json_array(const std::vector<std::string>& texts) {
-  std::string array = "[";
-  for (const std::string& text : texts) {
-    if (array.size() > 1) { array += ','; }
-    append_json_string(array, text);
+void append_held_back(JsonObject& object, const LevelStatus& level) {
+  JsonArray elements = object.number("level_known", static_cast<std::uint64_t>(level.known)).array("level_held_back");
+  for (const auto& held : level.held_back) {
+    JsonObject(elements.next()).text("node", held.node).text("why", held.why).end();
   }
-  return array + ']';
-}
-
-void append_held_back(std::string& out, JsonObject& object, const LevelStatus& level) {
-  object.number("level_known", static_cast<std::uint64_t>(level.known)).raw("level_held_back", "[");
-  for (std::size_t i = 0; i < level.held_back.size(); ++i) {
-    if (i > 0) { out += ','; }
-    JsonObject(out).text("node", level.held_back[i].node).text("why", level.held_back[i].why).end();
-  }
-  out += ']';
+  elements.end();
 }
 
 std::string bucket_json(const BucketStatus& bucket) {
-  std::string bad_packs;
-  for (const std::uint64_t pack : bucket.bad_packs) {
-    bad_packs += (bad_packs.empty() ? "" : ",") + std::to_string(pack);
-  }
   std::string json;
   JsonObject object(json);
   object.raw("read_only", bucket.is_read_only ? "true" : "false").raw("down", bucket.is_down ? "true" : "false");
-  object.text_or_null("trouble", bucket.trouble).raw("bad_packs", '[' + bad_packs + ']');
+  JsonArray bad_packs = object.text_or_null("trouble", bucket.trouble).array("bad_packs");
+  for (const std::uint64_t pack : bucket.bad_packs) { bad_packs.raw(std::to_string(pack)); }
+  bad_packs.end();
   object.number("stored_packs", bucket.stored_packs);
   object.number("waiting_packs", bucket.waiting_packs).number("waiting_bytes", bucket.waiting_bytes);
   object.number("evicted_packs", bucket.evicted_packs).number("evicted_bytes", bucket.evicted_bytes);
@@ -134,12 +122,10 @@ void append_entry(std::string& out, const EntryOutline& entry) {
   if (!entry.detail.empty()) { object.text("detail", entry.detail); }
   object.number("bytes", entry.bytes);
   object.text_or_null("time", entry.time_ms == 0 ? std::string{} : format_time(entry.time_ms));
-  object.text("state", to_string(entry.state)).number("event_count", entry.event_count).raw("events", "[");
-  for (std::size_t i = 0; i < entry.events.size(); ++i) {
-    if (i > 0) { out += ','; }
-    append_outline_event(out, entry.events[i], entry);
-  }
-  out += ']';
+  JsonArray elements =
+      object.text("state", to_string(entry.state)).number("event_count", entry.event_count).array("events");
+  for (const auto& event : entry.events) { append_outline_event(elements.next(), event, entry); }
+  elements.end();
   object.end();
 }
 
@@ -157,27 +143,20 @@ std::string cluster_json(const NodeStatus& status, const Counters& counters) {
   object.number("last_index", status.last_index.value).number("position", status.position.value);
   object.number("compared_index", status.compared_index.value);
   object.number("level", static_cast<std::uint64_t>(status.level.in_force));
-  if (!status.level.held_back.empty()) { append_held_back(json, object, status.level); }
+  if (!status.level.held_back.empty()) { append_held_back(object, status.level); }
   if (!status.writes_refused.empty()) { object.text("writes_refused", status.writes_refused); }
-  if (!status.warnings.other_clusters.empty()) {
-    object.raw("cluster_warnings", json_array(status.warnings.other_clusters));
-  }
-  if (!status.warnings.settings.empty()) { object.raw("setting_warnings", json_array(status.warnings.settings)); }
+  if (!status.warnings.other_clusters.empty()) { object.texts("cluster_warnings", status.warnings.other_clusters); }
+  if (!status.warnings.settings.empty()) { object.texts("setting_warnings", status.warnings.settings); }
   object.text("durability", durability_claim(status));
-  if (!status.warnings.durability.empty()) {
-    object.raw("durability_warnings", json_array(status.warnings.durability));
-  }
+  if (!status.warnings.durability.empty()) { object.texts("durability_warnings", status.warnings.durability); }
   if (!status.disk.empty()) { object.text("disk", status.disk); }
   if (const Backpressure& limit = counters.packs.backpressure; limit.bytes_per_s > 0) {
     object.number("throttle_bytes_per_s", limit.bytes_per_s).text("throttled_by", limit.member);
   }
   if (status.bucket.is_configured || status.bucket.is_down) { object.raw("bucket", bucket_json(status.bucket)); }
-  object.raw("members", "[");
-  for (std::size_t i = 0; i < status.members.size(); ++i) {
-    if (i > 0) { json += ','; }
-    append_member(json, status.members[i], status, counters);
-  }
-  json += ']';
+  JsonArray elements = object.array("members");
+  for (const auto& member : status.members) { append_member(elements.next(), member, status, counters); }
+  elements.end();
   object.end();
   json += '\n';
   return json;
@@ -188,8 +167,8 @@ std::string verified_json(const Verified& verified) {
   JsonObject object(json);
   object.number("index", verified.index.value).number("position", verified.position.value);
   object.text("digest", digest_text(verified.digest));
-  object.raw("agree", json_array(verified.agree)).raw("differ", json_array(verified.differ));
-  object.raw("unreachable", json_array(verified.unreachable));
+  object.texts("agree", verified.agree).texts("differ", verified.differ);
+  object.texts("unreachable", verified.unreachable);
   object.end();
   json += '\n';
   return json;
@@ -198,10 +177,10 @@ std::string verified_json(const Verified& verified) {
 std::string purged_json(const Purged& purged) {
   std::string json;
   JsonObject object(json);
-  object.number("index", purged.index.value).raw("erased", json_array(purged.erased));
-  object.raw("pending", json_array(purged.pending)).raw("unreachable", json_array(purged.unreachable));
+  object.number("index", purged.index.value).texts("erased", purged.erased);
+  object.texts("pending", purged.pending).texts("unreachable", purged.unreachable);
   if (purged.bucket_by_ms) { object.text("bucket_by", format_time(*purged.bucket_by_ms)); }
-  if (!purged.bucket_keeps.empty()) { object.raw("bucket_keeps", json_array(purged.bucket_keeps)); }
+  if (!purged.bucket_keeps.empty()) { object.texts("bucket_keeps", purged.bucket_keeps); }
   object.end();
   json += '\n';
   return json;
@@ -211,7 +190,7 @@ std::string given_up_json(const GivenUp& given_up, GiveUp how) {
   std::string json;
   JsonObject object(json);
   object.number("pack", given_up.pack).number("topics", given_up.topics).number("events", given_up.events);
-  object.raw("some_topics", json_array(given_up.some_topics)).raw("dry_run", how == GiveUp::look ? "true" : "false");
+  object.texts("some_topics", given_up.some_topics).raw("dry_run", how == GiveUp::look ? "true" : "false");
   object.end();
   json += '\n';
   return json;
@@ -222,12 +201,9 @@ std::string raft_log_json(const NodeStatus& status, const LogOutline& outline) {
   JsonObject object(json);
   object.text("node", status.name).number("first", outline.first.value).number("last", outline.last.value);
   object.number("commit_index", outline.commit_index.value).number("applied_index", outline.applied_index.value);
-  object.raw("entries", "[");
-  for (std::size_t i = 0; i < outline.entries.size(); ++i) {
-    if (i > 0) { json += ','; }
-    append_entry(json, outline.entries[i]);
-  }
-  json += ']';
+  JsonArray elements = object.array("entries");
+  for (const auto& entry : outline.entries) { append_entry(elements.next(), entry); }
+  elements.end();
   object.end();
   json += '\n';
   return json;
@@ -283,7 +259,7 @@ Response ready_response(const NodeStatus& status, const std::vector<std::string>
   object.text("leader", *status.leader).number("term", status.term.value);
   // A node with a full disk stays ready: clients must still be able to read, and to remove what takes the space.
   if (!status.disk.empty()) { object.text("disk", status.disk); }
-  if (!warnings.empty()) { object.raw("warnings", json_array(warnings)); }
+  if (!warnings.empty()) { object.texts("warnings", warnings); }
   object.end();
   response.body += '\n';
   return response;

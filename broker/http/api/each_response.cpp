@@ -22,14 +22,13 @@ Response outcomes_response(std::string_view topic, const EventOutcomes& outcomes
   Response response{.status = 200, .content_type = "application/json"};
   JsonObject object(response.body);
   if (!topic.empty()) { object.text("topic", topic); }
-  object.raw("results", "[");
+  JsonArray elements = object.array("results");
   Tally tally;
   for (std::size_t number = 0; number < outcomes.size(); ++number) {
-    if (number > 0) { response.body += ','; }
-    append(response.body, number);
+    append(elements.next(), number);
     if (const EventOutcome& outcome = outcomes[number]) { tally.add(*outcome); }
   }
-  response.body += ']';
+  elements.end();
   tally.append_counts(object);
   const std::uint64_t accepted = tally.stored + tally.duplicates + tally.scheduled;
   object.number("refused", outcomes.size() - accepted);

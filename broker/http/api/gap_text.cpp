@@ -112,11 +112,11 @@ std::string_view notice_name(const RetractionNotice& notice) {
 
 std::string notice_members(const RetractionNotice& notice, std::string_view epoch) {
   const auto list_of = [](const std::vector<std::uint64_t>& numbers) {
-    std::string list = "[";
-    for (const std::uint64_t number : numbers) {
-      list.append(list.size() > 1 ? "," : "").append(std::to_string(number));
-    }
-    return list + ']';
+    std::string json;
+    JsonArray list(json);
+    for (const std::uint64_t number : numbers) { list.raw(std::to_string(number)); }
+    list.end();
+    return json;
   };
   const Retraction& what = notice.what;
   std::string json;

@@ -18,24 +18,25 @@ namespace weir::broker::http {
 namespace {
 
 std::string leases_json(const std::vector<GroupLease>& leases, std::string_view epoch) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const GroupLease& lease : leases) {
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     object.text("lease", format_lease(lease.lease)).text("from", format_cursor(epoch, lease.from));
     object.text("to", format_cursor(epoch, lease.to)).text("expires", format_time(lease.expires_ms));
     object.number("deliveries", lease.deliveries).number("events", lease.events).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 std::string waiting_json(const GroupInfo& group, const std::vector<std::optional<ReadEvent>>& firsts,
                          std::string_view epoch) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (std::size_t i = 0; i < group.oldest_waiting.size(); ++i) {
     const WaitingRange& waiting = group.oldest_waiting[i];
-    if (i > 0) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     if (const std::optional<ReadEvent> first = i < firsts.size() ? firsts[i] : std::nullopt) {
       const wire::EventView event = first->view();
       append_topic(object, event.topic, *first);
@@ -51,7 +52,8 @@ std::string waiting_json(const GroupInfo& group, const std::vector<std::optional
     object.number_or_null("lane", group.order.lanes == 0 ? std::nullopt : std::optional(waiting.part.lane));
     object.number("blocked", waiting.blocked).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 std::string_view order_text(wire::OrderBy by) {
@@ -59,19 +61,10 @@ std::string_view order_text(wire::OrderBy by) {
   return by == wire::OrderBy::key ? "key" : "topic";
 }
 
-std::string patterns_json(const std::vector<std::string>& patterns) {
-  std::string json = "[";
-  for (const std::string& pattern : patterns) {
-    if (json.size() > 1) { json += ','; }
-    append_json_string(json, pattern);
-  }
-  return json + ']';
-}
-
 std::string group_settings_json(const GroupInfo& group) {
   std::string json;
   JsonObject object(json);
-  object.raw("patterns", patterns_json(group.patterns));
+  object.texts("patterns", group.patterns);
   if (const auto& [max_deliveries, topic] = group.dead_letters; max_deliveries != 0) {
     object.number("max_deliveries", max_deliveries).text("dead_letter", topic);
   }
@@ -116,14 +109,15 @@ void append_kafka_name(JsonObject& object, const KafkaGroupInfo& group) {
 }
 
 std::string kafka_members_json(const std::vector<wire::KafkaMember>& members) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const wire::KafkaMember& member : members) {
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     object.text("id", member.id).text_or_null("instance_id", member.instance_id);
     object.text("client_id", member.client_id).text("client_host", member.client_host).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 std::string kafka_offsets_json(std::vector<CommittedOffset> offsets) {
@@ -132,15 +126,16 @@ std::string kafka_offsets_json(std::vector<CommittedOffset> offsets) {
     const auto [topic, partition] = values::split_partition(each.commit.partition);
     return std::pair(topic, partition);
   });
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const auto& [commit, lag] : offsets) {
     const auto [topic, partition] = values::split_partition(commit.partition);
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     object.text("topic", topic).number("partition", partition).number("offset", commit.offset.value);
     object.number("lag", lag).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 std::string kafka_uncommitted_json(std::vector<UncommittedPartition> partitions) {
@@ -148,14 +143,15 @@ std::string kafka_uncommitted_json(std::vector<UncommittedPartition> partitions)
     const auto [topic, partition] = values::split_partition(each.partition);
     return std::pair(topic, partition);
   });
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const auto& [name, lag] : partitions) {
     const auto [topic, partition] = values::split_partition(name);
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     object.text("topic", topic).number("partition", partition).number("lag", lag).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 std::string committed_json(const BatchRequest& batch) {
@@ -164,7 +160,10 @@ std::string committed_json(const BatchRequest& batch) {
     append_json_string(json, batch.committed.front());
     return json;
   }
-  return patterns_json(batch.committed);
+  JsonArray cursors(json);
+  for (const std::string& cursor : batch.committed) { cursors.text(cursor); }
+  cursors.end();
+  return json;
 }
 
 }  // namespace
@@ -173,7 +172,7 @@ std::string group_json(const GroupInfo& group, std::string_view epoch,
                        const std::vector<std::optional<ReadEvent>>& firsts) {
   std::string json;
   JsonObject object(json);
-  object.text("group", group.name).raw("patterns", patterns_json(group.patterns));
+  object.text("group", group.name).texts("patterns", group.patterns);
   object.text("cursor", format_cursor(epoch, group.committed)).number("generation", group.generation);
   object.number("lag", group.lag).text_or_null("oldest", group.oldest_ms ? format_time(*group.oldest_ms) : "");
   const std::uint32_t max_deliveries = group.dead_letters.max_deliveries;
@@ -199,7 +198,7 @@ std::string kafka_group_json(const KafkaGroupInfo& group) {
   std::string json;
   JsonObject object(json);
   append_kafka_name(object, group);
-  object.raw("patterns", patterns_json(topics)).number("lag", group.lag).raw("leases", "[]");
+  object.texts("patterns", topics).number("lag", group.lag).raw("leases", "[]");
   object.text("state", to_string(group.phase)).text_or_null("protocol", group.generation.protocol);
   object.number("member_count", group.member_count).raw("members", kafka_members_json(group.generation.members));
   object.raw("offsets", kafka_offsets_json(group.offsets))
@@ -210,15 +209,16 @@ std::string kafka_group_json(const KafkaGroupInfo& group) {
 
 std::string groups_json(const std::vector<GroupInfo>& groups, const std::vector<KafkaGroupInfo>& kafka_groups,
                         std::string_view epoch) {
-  std::string json = R"({"groups":[)";
+  std::string json;
+  JsonArray rows = JsonObject(json).array("groups");
   auto own = groups.begin();
   auto kafka = kafka_groups.begin();
   while (own != groups.end() || kafka != kafka_groups.end()) {
-    if (!json.ends_with('[')) { json += ','; }
     const bool is_own = kafka == kafka_groups.end() || (own != groups.end() && own->name < kafka->name);
-    json += is_own ? group_json(*own++, epoch) : kafka_group_json(*kafka++);
+    rows.next() += is_own ? group_json(*own++, epoch) : kafka_group_json(*kafka++);
   }
-  return json + "]}\n";
+  rows.end();
+  return json + "}\n";
 }
 
 Response kafka_removal_response(const KafkaGroupInfo& group, const wire::Outcome& outcome) {
@@ -303,16 +303,13 @@ std::string claimed_json(const ClaimQuery& asked, const Claimed& leased, std::st
       .text("lease", format_lease(claimed.lease))
       .number("generation", claimed.generation);
   object.text("expires", format_time(claimed.expires_ms)).number("deliveries", claimed.deliveries);
-  if (asked.begin.patterns.empty() && claimed.handed_out) {
-    object.raw("patterns", patterns_json(claimed.handed_out->patterns));
-  }
+  if (asked.begin.patterns.empty() && claimed.handed_out) { object.texts("patterns", claimed.handed_out->patterns); }
   if (range.gap) { object.raw("gap", claim_gap_json(*range.gap)); }
-  object.raw("events", "[");
+  JsonArray elements = object.array("events");
   for (const ReadEvent& event : range.events) {
-    if (!json.ends_with('[')) { json += ','; }
-    append_event_json(json, event, {epoch, asked.data, ShowCursor::yes});
+    append_event_json(elements.next(), event, {epoch, asked.data, ShowCursor::yes});
   }
-  json += ']';
+  elements.end();
   object.text("cursor", format_cursor(epoch, range.to)).end();
   return json;
 }
@@ -341,14 +338,13 @@ Failure batch_failure(const BatchRequest& batch, const wire::Refused& refused) {
 std::string batch_members(const BatchRequest& batch, const wire::Published& published, std::string_view epoch) {
   std::string json;
   JsonObject object(json);
-  object.raw("results", "[");
+  JsonArray elements = object.array("results");
   Tally tally;
   for (std::size_t i = 0; i < published.results.size(); ++i) {
     tally.add(published.results[i]);
-    if (i > 0) { json += ','; }
-    append_result(json, published.results[i], batch.topics[i], batch.ids[i], epoch);
+    append_result(elements.next(), published.results[i], batch.topics[i], batch.ids[i], epoch);
   }
-  json += ']';
+  elements.end();
   tally.append_counts(object);
   object.text_or_null("cursor", tally.cursor(epoch));
   json.erase(0, 1);

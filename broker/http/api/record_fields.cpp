@@ -164,12 +164,12 @@ void append_bytes(JsonObject& object, std::string_view name, std::string_view by
 }
 
 std::string raw_headers_json(const std::vector<wire::Header>& stored) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const wire::Header& each : stored) {
     const values::StoredHeader header = values::read_header(each.name, each.value);
     if (!is_of_producer(header) || values::is_mark(each.name)) { continue; }
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     append_bytes(object, "name", header.name);
     if (header.kind == HeaderKind::null) {
       object.raw("value", "null");
@@ -178,7 +178,8 @@ std::string raw_headers_json(const std::vector<wire::Header>& stored) {
     }
     object.end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 bool is_record_member(std::string_view name) {

@@ -53,13 +53,14 @@ wire::Quota quota_of(const Defaults& defaults, std::string_view pattern) {
 }
 
 std::string all_defaults_json(const Defaults& defaults, const Caller& caller) {
-  std::string rows;
+  std::string json;
+  JsonArray rows = JsonObject(json).array("defaults");
   for (const Defaults::Row* const row : defaults.all()) {
     if (!authorize_topic(caller, row->pattern.text())) { continue; }
-    if (!rows.empty()) { rows += ','; }
-    rows += defaults_json(row->pattern.text(), row->settings, row->senders, row->quota);
+    rows.next() += defaults_json(row->pattern.text(), row->settings, row->senders, row->quota);
   }
-  return R"({"defaults":[)" + rows + "]}";
+  rows.end();
+  return json + '}';
 }
 
 }  // namespace weir::broker::http

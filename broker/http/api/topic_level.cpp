@@ -52,13 +52,14 @@ void TopicLevel::add(TopicInfo topic) {
 }
 
 void TopicLevel::append_totals(std::string& json) const {
-  json += R"(,"branches":[)";
+  json += R"(,"branches":)";
+  JsonArray rows(json);
   for (const TopicBranch& branch : branches_) {
-    if (&branch != &branches_.front()) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(rows.next());
     end_with_totals(object.text("prefix", branch.prefix), branch.totals);
   }
-  json += R"(],"total":)";
+  rows.end();
+  json += R"(,"total":)";
   JsonObject object(json);
   end_with_totals(object, total_);
 }

@@ -68,18 +68,16 @@ std::string quota_json(const wire::Quota& quota) {
 std::string usage_json(std::string_view pattern, const UsagePage& page) {
   std::string json;
   JsonObject object(json);
-  object.text("pattern", pattern).raw("quota", quota_json(page.quota)).raw("usage", "[");
-  std::string_view separator;
+  JsonArray elements = object.text("pattern", pattern).raw("quota", quota_json(page.quota)).array("usage");
   for (const auto& [tenant, usage] : page.rows) {
-    json += std::exchange(separator, ",");
-    JsonObject row(json);
+    JsonObject row(elements.next());
     row.text_or_null("tenant", tenant).number("bytes", usage.bytes).number("topics", usage.topics);
     if (const auto own = page.own_quotas.find(tenant); own != page.own_quotas.end()) {
       row.raw("quota", quota_json(own->second));
     }
     row.end();
   }
-  json += ']';
+  elements.end();
   if (!page.next.empty()) { object.text("next", page.next); }
   object.end();
   return json;

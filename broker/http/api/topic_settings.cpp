@@ -164,8 +164,10 @@ std::string json_quoted(std::string_view text) {
 
 std::string texts_json(const std::vector<std::string>& texts) {
   std::string json;
-  for (const std::string& text : texts) { append_json_string(json += json.empty() ? '[' : ',', text); }
-  return json.empty() ? json : json + ']';
+  JsonArray elements(json);
+  for (const std::string& text : texts) { elements.text(text); }
+  elements.end();
+  return texts.empty() ? "" : json;
 }
 
 /// Empty: it is left out. The first release's settings are always shown.
@@ -274,16 +276,17 @@ std::string in_force_json(const wire::TopicSettings& settings, const RetentionLi
 }
 
 std::string partitions_json(const std::vector<PartitionInfo>& partitions) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (std::size_t number = 0; number < partitions.size(); ++number) {
     const PartitionInfo& partition = partitions[number];
-    if (number > 0) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     object.number("partition", number).number("first_offset", partition.first_offset.value);
     object.number("next_offset", partition.next_offset.value);
     object.number("events", partition.next_offset - partition.first_offset).number("bytes", partition.bytes).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 }  // namespace weir::broker::http

@@ -29,12 +29,14 @@ std::string UncountedEffects::json() const {
       {"removal", "a removed topic loses its ids, claims, delayed events and Kafka's committed offsets"},
   });
   std::string json;
-  const auto add = [&json](std::string_view name, std::string_view detail) {
-    JsonObject(json += json.empty() ? '[' : ',').text("effect", name).text("detail", detail).end();
+  JsonArray rows(json);
+  const auto add = [&rows](std::string_view name, std::string_view detail) {
+    JsonObject(rows.next()).text("effect", name).text("detail", detail).end();
   };
   for (const Effect effect : effects_) { std::apply(add, kTexts.at(std::to_underlying(effect))); }
   for (const auto& [name, detail] : of_configs_) { add(name, detail); }
-  return json.empty() ? json : json + ']';
+  rows.end();
+  return effects_.empty() && of_configs_.empty() ? "" : json;
 }
 
 }  // namespace weir::broker::http

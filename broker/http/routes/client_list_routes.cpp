@@ -103,23 +103,22 @@ std::expected<ConnectionsAsked, Failure> parse_connections(const Request& reques
 std::string subscriptions_json(std::vector<SubscriptionInfo> subscriptions) {
   std::ranges::stable_sort(subscriptions, std::greater{}, &SubscriptionInfo::behind);
   subscriptions.resize(std::min(subscriptions.size(), kListedSubscriptionsMax));
-  std::string json = "[";
+  std::string json;
+  JsonArray rows(json);
   for (const SubscriptionInfo& each : subscriptions) {
-    std::string topics;
-    const auto add = [&topics](std::string_view name) {
-      append_json_string(topics += topics.empty() ? "" : ",", name);
-    };
+    JsonObject object(rows.next());
+    JsonArray topics = object.array("topics");
     if (each.selector) {
-      for (const Pattern& pattern : each.selector->patterns) { add(values::whole_topic(pattern.text())); }
+      for (const Pattern& pattern : each.selector->patterns) { topics.text(values::whole_topic(pattern.text())); }
     } else {
-      add(values::whole_topic(each.partition));
+      topics.text(values::whole_topic(each.partition));
     }
-    JsonObject object(json += json.size() > 1 ? "," : "");
-    object.raw("topics", '[' + topics + ']');
+    topics.end();
     if (!each.selector) { object.number("partition", values::split_partition(each.partition).number); }
     object.number("behind", each.behind).end();
   }
-  return json + ']';
+  rows.end();
+  return json;
 }
 
 std::string connection_json(const ConnectionRank& rank, const ConnectionInfo& connection, const std::string& node) {
@@ -165,24 +164,21 @@ void add_of_member(ListedConnections& listed, const MemberResponse& response) {
 
 std::string connections_json(ListedConnections listed, std::size_t count_max, bool is_of_all) {
   std::ranges::sort(listed.rows, [](const auto& one, const auto& other) { return one.first < other.first; });
-  std::string rows;
-  std::size_t count = 0;
-  for (; count < std::min(listed.rows.size(), count_max) && rows.size() < kConnectionPageBytes; ++count) {
-    if (listed.whole_to && *listed.whole_to < listed.rows[count].first) { break; }
-    rows += (count > 0 ? "," : "") + listed.rows[count].second;
-  }
   std::string json;
   JsonObject object(json);
-  object.raw("connections", '[' + rows + ']').number("total", listed.total);
+  JsonArray rows = object.array("connections");
+  std::size_t count = 0;
+  for (; count < std::min(listed.rows.size(), count_max) && json.size() < kConnectionPageBytes; ++count) {
+    if (listed.whole_to && *listed.whole_to < listed.rows[count].first) { break; }
+    rows.raw(listed.rows[count].second);
+  }
+  rows.end();
+  object.number("total", listed.total);
   if (listed.overhead > 0) { object.number("overhead", listed.overhead); }
   if (count > 0 && (count < listed.rows.size() || listed.whole_to)) {
     object.text("next", rank_text(listed.rows[count - 1].first));
   }
-  if (is_of_all) {
-    std::string names;
-    for (const std::string& name : listed.unreachable) { append_json_string(names += names.empty() ? "" : ",", name); }
-    object.raw("unreachable", '[' + names + ']');
-  }
+  if (is_of_all) { object.texts("unreachable", listed.unreachable); }
   object.end();
   return json + '\n';
 }

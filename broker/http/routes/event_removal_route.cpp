@@ -117,14 +117,15 @@ struct AskedRemoval {
 }
 
 [[nodiscard]] std::string current_keys_json(const std::vector<CurrentKey>& keys) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const CurrentKey& current : keys) {
-    if (json.size() > 1) { json += ','; }
-    JsonObject object(json);
+    JsonObject object(elements.next());
     append_bytes(object.text("topic", current.topic), "key", current.key);
     object.end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 boost::asio::awaitable<Decision> require_one_partition(std::shared_ptr<NetThread> thread, std::string topic,

@@ -47,13 +47,13 @@ std::string_view own_figure(std::string_view node, std::string_view name, const 
 
 std::string completed_members(const std::string& own, const std::vector<std::string>& others) {
   const std::string_view leader = figure_of(own, "leader");
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const std::string_view member : json_elements(figure_of(own, "members"))) {
-    if (json.size() > 1) { json += ','; }
     const std::string_view node = figure_of(member, "node");
     const std::string_view by_itself = report_on(others, node, node);
     const std::string_view by_leader = report_on(others, leader, node);
-    JsonObject object(json);
+    JsonObject object(elements.next());
     for (const JsonMember& figure : json_members(member)) {
       std::string_view value = figure.value;
       if (value == "null") { value = figure_of(by_itself, figure.name); }
@@ -67,7 +67,8 @@ std::string completed_members(const std::string& own, const std::vector<std::str
     }
     object.end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 }  // namespace

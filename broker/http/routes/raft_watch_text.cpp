@@ -129,25 +129,25 @@ class EventMembers {
     return json_.number("term", term.value).text("ballot", ballot_of(kind));
   }
   [[nodiscard]] std::string list(const std::vector<raft::NodeId>& nodes) const {
-    std::string names = "[";
-    for (const raft::NodeId node : nodes) {
-      if (names.size() > 1) { names += ','; }
-      append_json_string(names, text_.name_of(node));
-    }
-    return names + ']';
+    std::string json;
+    JsonArray names(json);
+    for (const raft::NodeId node : nodes) { names.text(text_.name_of(node)); }
+    names.end();
+    return json;
   }
   /// On the node's own disk, `node` is its name as well.
   [[nodiscard]] std::string steps(const watch::Trace& trace) const {
-    std::string all = "[";
+    std::string all;
+    JsonArray rows(all);
     const std::uint64_t began_us = trace.steps.front().at_us;
     for (const watch::Step& step : trace.steps) {
-      if (all.size() > 1) { all += ','; }
-      JsonObject one(all);
+      JsonObject one(rows.next());
       one.text("step", text_of(step.stage));
       if (step.stage == watch::Stage::on_disk) { one.text("node", text_.name_of(step.node)); }
       one.number("us", step.at_us - std::min(step.at_us, began_us)).end();
     }
-    return all + ']';
+    rows.end();
+    return all;
   }
 
   JsonObject& json_;

@@ -44,16 +44,6 @@ void append_ended(std::string& json, const DelayKey& key) {
   JsonObject(json).number("due_ms", key.due_ms).number("number", key.number.value).end();
 }
 
-void append_each(std::string& json, const auto& elements, auto append) {
-  std::string_view separator;
-  json += '[';
-  for (const auto& element : elements) {
-    json += std::exchange(separator, ",");
-    append(json, element);
-  }
-  json += ']';
-}
-
 std::string standby_json(const StandbyPage& page, const std::string& epoch) {
   std::string json;
   JsonObject object(json);
@@ -62,12 +52,12 @@ std::string standby_json(const StandbyPage& page, const std::string& epoch) {
   object.number("listed_to", page.next.scanned.value).number("tombstones_to", page.tombstones_to.value);
   object.text("next_after",
               epoch + '.' + std::to_string(page.next.index.value) + '.' + std::to_string(page.next.scanned.value));
-  object.raw("changed", "");
-  append_each(json, page.changed, append_json_string);
-  object.raw("ended", "");
-  append_each(json, page.ended, append_ended);
-  object.raw("waiting", "");
-  append_each(json, page.waiting, append_waiting);
+  JsonArray ended = object.texts("changed", page.changed).array("ended");
+  for (const DelayKey& key : page.ended) { append_ended(ended.next(), key); }
+  ended.end();
+  JsonArray waiting = object.array("waiting");
+  for (const StandbyPage::Waiting& each : page.waiting) { append_waiting(waiting.next(), each); }
+  waiting.end();
   object.end();
   json += '\n';
   return json;

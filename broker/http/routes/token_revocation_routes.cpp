@@ -137,15 +137,15 @@ std::string revocations_json(const RevokedSubjects& revoked, std::uint64_t from,
   const auto& buckets = revoked.buckets();
   const std::uint64_t now_ms = wall_clock_ms();
   std::size_t place = buckets.partition_point([from](const auto& bucket) { return bucket.hash >> 2U < from; });
-  std::string rows;
-  for (; place < buckets.size() && count > 0; ++place, --count) {
-    for (const auto& [subject, row] : buckets[place].rows) {
-      if (row.until_ms > now_ms) { append_revocation(rows += rows.empty() ? "" : ",", subject, row, now_ms); }
-    }
-  }
   std::string json;
   JsonObject object(json);
-  object.raw("revocations", '[' + rows + ']');
+  JsonArray rows = object.array("revocations");
+  for (; place < buckets.size() && count > 0; ++place, --count) {
+    for (const auto& [subject, row] : buckets[place].rows) {
+      if (row.until_ms > now_ms) { append_revocation(rows.next(), subject, row, now_ms); }
+    }
+  }
+  rows.end();
   if (place < buckets.size()) { object.text("next", std::to_string(buckets[place].hash >> 2U)); }
   object.end();
   return json + '\n';

@@ -63,12 +63,11 @@ std::expected<void, Failure> check_first(Connection& connection, const Request& 
 }
 
 std::string grants_json(const std::vector<wire::Grant>& grants) {
-  std::string allow = "[";
-  for (const wire::Grant& grant : grants) {
-    if (allow.size() > 1) { allow += ','; }
-    append_json_string(allow, broker::to_string(grant));
-  }
-  return allow + ']';
+  std::string allow;
+  JsonArray elements(allow);
+  for (const wire::Grant& grant : grants) { elements.text(broker::to_string(grant)); }
+  elements.end();
+  return allow;
 }
 
 void add_rate_members(JsonObject& object, const wire::PublishRate& rate) {
@@ -264,14 +263,15 @@ Answer tokens_route(std::shared_ptr<Connection> connection, SharedRequest reques
   const auto& thread = connection->thread_ptr();
   const auto passed = co_await confirm_read(connection, request);
   if (!passed) { co_return to_response(passed.error()); }
-  std::string json = R"({"tokens":[)";
+  std::string json;
+  JsonArray rows = JsonObject(json).array("tokens");
   const auto table = thread->credentials().table();
   for (std::size_t count = 0; const auto& [name, token] : *table) {
-    if (count > 0) { json += ','; }
-    json += token_json(name, token, {});
+    rows.raw(token_json(name, token, {}));
     if (++count % kTokensPerTurn == 0) { co_await asio::post(thread->net(), asio::use_awaitable); }
   }
-  co_return json_response(json + "]}\n");
+  rows.end();
+  co_return json_response(json + "}\n");
 }
 
 Answer session_begin_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string /*name*/) {
@@ -295,12 +295,13 @@ Answer session_begin_route(std::shared_ptr<Connection> connection, SharedRequest
 }
 
 std::string withheld_json(const std::vector<WithheldRight>& rights) {
-  std::string json = "[";
+  std::string json;
+  JsonArray elements(json);
   for (const WithheldRight& withheld : rights) {
-    if (json.size() > 1) { json += ','; }
-    JsonObject(json).text("right", withheld.right).text("why", withheld.why).end();
+    JsonObject(elements.next()).text("right", withheld.right).text("why", withheld.why).end();
   }
-  return json + ']';
+  elements.end();
+  return json;
 }
 
 Answer session_route(std::shared_ptr<Connection> /*connection*/, SharedRequest request, std::string /*name*/) {

@@ -215,11 +215,13 @@ ChangeOptions change_options(const Request& request, const NetThread& thread) {
 void add_capacity(Response& response, const CapacityUses& uses) {
   if (!response.is_dry_run || uses.empty()) { return; }
   std::string json;
+  JsonArray rows(json);
   for (const CapacityUse& use : uses) {
-    JsonObject object(json += json.empty() ? '[' : ',');
+    JsonObject object(rows.next());
     object.text("of", use.of).number("needs", use.needs).number("used", use.used).number("limit", use.limit).end();
   }
-  add_last_member(response.body, "capacity", json + ']');
+  rows.end();
+  add_last_member(response.body, "capacity", json);
 }
 
 Answer dry_run_change(std::shared_ptr<NetThread> thread, wire::TopicChange asked,

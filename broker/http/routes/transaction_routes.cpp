@@ -62,37 +62,31 @@ void append_transaction(JsonObject& object, const TransactionInfo& info) {
 }
 
 std::string transaction_json(const TransactionInfo& info) {
-  std::string partitions;
-  for (const std::string& name : info.partitions) {
-    if (!partitions.empty()) { partitions += ','; }
-    const values::PartitionName partition = values::split_partition(name);
-    JsonObject(partitions).text("topic", partition.topic).number("partition", partition.number).end();
-  }
-  std::string groups;
-  for (const std::string& name : info.groups) {
-    if (!groups.empty()) { groups += ','; }
-    append_json_string(groups, name);
-  }
   std::string json;
   JsonObject object(json);
   append_transaction(object, info);
-  object.raw("partitions", '[' + partitions + ']').raw("groups", '[' + groups + ']').end();
+  JsonArray partitions = object.array("partitions");
+  for (const std::string& name : info.partitions) {
+    const values::PartitionName partition = values::split_partition(name);
+    JsonObject(partitions.next()).text("topic", partition.topic).number("partition", partition.number).end();
+  }
+  partitions.end();
+  object.texts("groups", info.groups).end();
   return json + '\n';
 }
 
 std::string transactions_json(const TransactionPage& page) {
-  std::string rows;
+  std::string json;
+  JsonObject object(json);
+  JsonArray rows = object.array("transactions");
   for (const TransactionInfo& info : page.transactions) {
-    if (!rows.empty()) { rows += ','; }
-    JsonObject row(rows);
+    JsonObject row(rows.next());
     append_transaction(row, info);
     row.end();
   }
+  rows.end();
   std::string next;
   values::append_base64(next, page.next);
-  std::string json;
-  JsonObject object(json);
-  object.raw("transactions", '[' + rows + ']');
   if (!next.empty()) { object.text("next", next); }
   object.end();
   return json + '\n';
