@@ -24,17 +24,9 @@ Failure unknown_outcome(std::string detail, Retry retry) {
   return {FailureKind::outcome_unknown, std::move(detail), retry, kAfterElectionMs};
 }
 
-Failure reused_id_failure(const wire::Refused& refused) {
-  const std::uint64_t offset = refused.offset.value;
-  Failure failure{FailureKind::id_reuse, refused.detail};
-  if (failure.detail.empty()) {
-    failure.detail = "this id was stored with " + std::string(kSomeDifference) + " at offset " + std::to_string(offset);
-  }
-  if (refused.names_no_event) { return failure; }
-  if (refused.partition != 0 || refused.has_partitions) {
-    failure.facts.push_back({"partition", std::uint64_t{refused.partition}});
-  }
-  return std::move(failure).with("offset", offset);
+Failure nothing_stored(Failure failure) {
+  failure.detail += "; nothing was stored now";
+  return failure;
 }
 
 }  // namespace
@@ -68,7 +60,7 @@ Failure not_found(std::string detail) {
 }
 
 Failure no_group(std::string_view name) {
-  return {FailureKind::no_group, "group '" + std::string(name) + "' not found"};
+  return Failure{FailureKind::no_group, "group '" + std::string(name) + "' not found"}.about(name);
 }
 
 Failure topic_closed(std::string_view name) {
@@ -133,13 +125,26 @@ bool names_event(const wire::Refused& refused) {
          refused.kind == Kind::quota_exceeded;
 }
 
+Failure reused_id_failure(const wire::Refused& refused) {
+  const std::uint64_t offset = refused.offset.value;
+  Failure failure{FailureKind::id_reuse, refused.detail};
+  if (failure.detail.empty()) {
+    failure.detail = "this id was stored with " + std::string(kSomeDifference) + " at offset " + std::to_string(offset);
+  }
+  if (refused.names_no_event) { return failure; }
+  if (refused.partition != 0 || refused.has_partitions) {
+    failure.facts.push_back({"partition", std::uint64_t{refused.partition}});
+  }
+  return std::move(failure).with("offset", offset);
+}
+
 Failure failure_of(const wire::Refused& refused, Retry retry) {
   using Kind = wire::RefusalKind;
   const std::uint64_t offset = refused.offset.value;
   const auto detail_or = [&](const std::string& text) { return refused.detail.empty() ? text : refused.detail; };
   switch (refused.kind) {
     case Kind::id_reuse:
-      return reused_id_failure(refused);
+      return refused.names_no_event ? reused_id_failure(refused) : nothing_stored(reused_id_failure(refused));
     case Kind::expectation_failed:
       return Failure{FailureKind::expectation_failed, detail_or("the topic's next offset is " + std::to_string(offset))}
           .with("next", offset);

@@ -77,7 +77,7 @@ struct Failure {
   std::vector<Fact> facts = {};
   std::optional<Limit> limit = std::nullopt;  ///< the cause, which whoever sends the refusal reports
   values::Reason reason = values::Reason::none;
-  std::string unknown_name = {};  ///< of an unknown parameter or member
+  std::string unknown_name = {};  ///< of an unknown parameter, member, topic or group
 
   [[nodiscard]] Failure&& with(std::string_view name, Fact::Value value) && {
     facts.push_back({name, std::move(value)});
@@ -85,6 +85,11 @@ struct Failure {
   }
   [[nodiscard]] Failure&& because_of(Limit cause) && {
     limit = cause;
+    return std::move(*this);
+  }
+  /// Names the topic or group of the request, for the advice to create it.
+  [[nodiscard]] Failure&& about(std::string_view name) && {
+    if (kind == FailureKind::no_topic || kind == FailureKind::no_group) { unknown_name = name; }
     return std::move(*this);
   }
   /// Begins the detail with the place in the request that caused the failure, such as "line 3: ".
@@ -137,6 +142,8 @@ inline constexpr std::string_view kTokenErrorFact = "error";
 
 /// Whether `refused.event` says which event of the request is at fault.
 [[nodiscard]] bool names_event(const wire::Refused& refused);
+/// For an `id_reuse` that refuses one event, and leaves the others of its request alone.
+[[nodiscard]] Failure reused_id_failure(const wire::Refused& refused);
 /// `retry`: whether the request can safely be retried if its outcome is unknown.
 [[nodiscard]] Failure failure_of(const wire::Refused& refused, Retry retry);
 [[nodiscard]] Failure failure_of(ReadError error);

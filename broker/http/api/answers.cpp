@@ -158,7 +158,7 @@ void append_line_result(std::string& json, const wire::EventResult& result, std:
 Response publish_response(const PublishRequest& publish, const wire::Outcome& outcome, std::string_view epoch) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
     const Retry retry = publish.every_event_has_id() ? Retry::safe : Retry::unsafe;
-    return to_response(with_line(failure_of(*refused, retry), publish, *refused));
+    return to_response(with_line(failure_of(*refused, retry).about(publish.topic), publish, *refused));
   }
   const auto* published = std::get_if<wire::Published>(&outcome);
   if (published == nullptr || published->results.size() != publish.ids.size()) {
@@ -192,7 +192,7 @@ std::string claim_json(const wire::IdClaim& claim, const wire::Claimed& claimed,
 
 Response claim_response(const wire::IdClaim& claim, const wire::Outcome& outcome, std::string_view epoch) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return to_response(failure_of(*refused, Retry::safe));
+    return to_response(failure_of(*refused, Retry::safe).about(claim.topic));
   }
   const auto* claimed = std::get_if<wire::Claimed>(&outcome);
   if (claimed == nullptr) { return internal_error("the node returned an unexpected answer to a claim"); }

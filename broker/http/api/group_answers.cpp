@@ -244,7 +244,8 @@ Response group_response(const wire::GroupChange& asked, const wire::Outcome& out
   const bool commits = asked.action == wire::GroupAction::commit;
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
     // Whatever names a lease may be repeated.
-    return to_response(failure_of(*refused, commits || asked.lease != 0 ? Retry::safe : Retry::unsafe));
+    return to_response(
+        failure_of(*refused, commits || asked.lease != 0 ? Retry::safe : Retry::unsafe).about(asked.group));
   }
   const auto* changed = std::get_if<wire::GroupChanged>(&outcome);
   if (changed == nullptr) { return other_answer(); }

@@ -85,12 +85,9 @@ void add_reason(Failure& failure) {
   if (!failure.unknown_name.empty()) { failure.facts.push_back({"name", failure.unknown_name}); }
 }
 
-std::string with_advice(std::string detail, std::string_view advice) {
-  if (!advice.ends_with('/')) { return std::move(detail) + std::string(advice); }
-  const auto open = detail.find('\'');
-  const auto close = detail.rfind('\'');
-  const std::string name = open == close ? "NAME" : detail.substr(open + 1, close - open - 1);
-  return std::move(detail) + std::string(advice) + name;
+std::string advice_for(const Failure& failure, std::string_view advice) {
+  if (!advice.ends_with('/')) { return std::string(advice); }
+  return std::string(advice) + (failure.unknown_name.empty() ? "NAME" : failure.unknown_name);
 }
 
 void append_value(std::string& json, const Fact::Value& value) {
@@ -127,7 +124,7 @@ Problem problem_of(Failure failure) {
   Problem problem{.status = mapping.status,
                   .type = mapping.type,
                   .title = mapping.title,
-                  .detail = with_advice(std::move(failure.detail), has_token ? "" : mapping.advice),
+                  .detail = std::move(failure.detail) + advice_for(failure, has_token ? "" : mapping.advice),
                   .retry = failure.retry,
                   .retry_after_ms = failure.retry_after_ms,
                   .members = std::move(failure.facts),

@@ -198,7 +198,7 @@ asio::awaitable<void> write_topics(std::shared_ptr<Connection> connection, std::
 Response topic_response(const wire::TopicChange& asked, const wire::Outcome& outcome,
                         const std::optional<TopicInfo>& known, const NetThread& thread) {
   if (const auto* refused = std::get_if<wire::Refused>(&outcome)) {
-    return to_response(failure_of(*refused, Retry::unsafe));
+    return to_response(failure_of(*refused, Retry::unsafe).about(asked.topic));
   }
   const auto* changed = std::get_if<wire::TopicChanged>(&outcome);
   if (changed == nullptr) {

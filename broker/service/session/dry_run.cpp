@@ -124,10 +124,7 @@ std::optional<Failure> event_failure(const wire::Refused& refused) {
     return failure_of(refused, Retry::unsafe);
   }
   if (refused.kind != Kind::id_reuse || refused.names_no_event) { return std::nullopt; }
-  // The core's own text says that nothing of the request was stored.
-  wire::Refused alone = refused;
-  alone.detail.resize(std::min(alone.detail.find(';'), alone.detail.size()));
-  return failure_of(alone, Retry::unsafe);
+  return reused_id_failure(refused);
 }
 
 std::uint32_t timeout_until(SteadyClock::time_point deadline) {

@@ -68,8 +68,7 @@ std::expected<wire::EventResult, wire::Refused> PublishCheck::compare(const IdMa
                     .event = number,
                     .offset = stored.offset,
                     .detail = "this id was stored with " + other + " at offset " + std::to_string(stored.offset.value) +
-                              (stored.partition == 0 ? "" : " of partition " + std::to_string(stored.partition)) +
-                              "; nothing was stored now",
+                              (stored.partition == 0 ? "" : " of partition " + std::to_string(stored.partition)),
                     .partition = stored.partition});
 }
 
