@@ -78,6 +78,7 @@ struct LimitRow {
   Limit limit;
   std::string_view name;    ///< in the log, in the metric's label, and in the manual
   std::string_view bound;   ///< its setting, or else its value, as the manual writes it
+  std::string_view cause;   ///< how a client reaches it
   std::string_view advice;  ///< what the operator can do
   LogLevel level = LogLevel::warn;
 };

@@ -77,11 +77,12 @@ class Manual(unittest.TestCase):
 
     def test_each_limit_is_in_the_manual_with_its_bound_and_is_reported_somewhere(self):
         code = sources()
-        rows = re.findall(r'\{Limit::(\w+),\s+"(\w+)",\s+"([^"]+)"', code)
+        rows = re.findall(r'\{Limit::(\w+),\s+"(\w+)",\s+"([^"]+)",\s+"([^"]+)"', code)
         page = (DOCS / "api/limits.md").read_text().partition("## When a limit is reached")[2]
         listed = re.findall(r"^\| `(\w+)` \| (.*?) \|", page, re.M)
-        self.assertCountEqual([name for name, _ in listed], [name for _, name, _ in rows])
-        for value, name, bound in rows:
+        self.assertCountEqual([name for name, _ in listed], [name for _, name, *_ in rows])
+        for value, name, bound, cause in rows:
+            self.assertIn(f"| `{name}` | {dict(listed)[name]} | {cause} |", page)
             self.assertEqual(value, name)
             self.assertIn(bound, dict(listed)[name].replace("`", ""), name)
             self.assertGreater(len(re.findall(rf"Limit::{name}\b", code)), 1, f"nothing reports {name}")
