@@ -88,6 +88,7 @@ enum class Level : std::uint16_t {
   whole_usage = 10,        ///< quotas count ids, keys and all headers
   tenant_plans = 10,       ///< a quota for one tenant replaces the one for each tenant
   gaps_by_parent = 10,     ///< forgotten topics are recorded by their parent
+  forwarded_bundles = 10,  ///< a Forward may have several requests, each of one event
 };
 
 /// The lowest level at which a node serves, proposes and saves checkpoints. Below it, a node only replays the log, by

@@ -1,5 +1,6 @@
 #include <array>
 #include <list>
+#include <numeric>
 
 #include "wire/dictionary.hpp"
 #include "wire/entry_limits.hpp"
@@ -91,7 +92,8 @@ struct PublishBuilder::Columns {
   std::optional<Producer> producer;
   std::string request_id;
   std::array<std::uint32_t, 1> request_id_end{};
-  std::array<std::uint32_t, 1> request_end{};
+  std::vector<std::uint32_t> request_end;
+  bool separates_events = false;
   std::size_t event_count = 0;  ///< all events that were added, even beyond the limit
   std::size_t bytes = 0;        ///< size of values and header rows; names are counted separately
 
@@ -107,7 +109,8 @@ struct PublishBuilder::Columns {
 };
 
 PublishColumns PublishBuilder::Columns::view() {
-  request_end = {static_cast<std::uint32_t>(event_count)};
+  request_end.resize(separates_events ? event_count : 1);
+  std::ranges::iota(request_end, static_cast<std::uint32_t>(event_count + 1 - request_end.size()));
   request_id_end = {static_cast<std::uint32_t>(request_id.size())};
   PublishColumns columns;
   columns.request_end = request_end;
@@ -203,6 +206,10 @@ void PublishBuilder::set_request_id(std::string_view request_id) {
 void PublishBuilder::set_producer(const ProducerBatch& batch) {
   columns_->producer = Columns::Producer{
       .id = {batch.id}, .sequence = {(batch.epoch * kSequenceLimit) + batch.sequence}, .follows = batch.follows};
+}
+
+void PublishBuilder::separate_events() {
+  columns_->separates_events = true;
 }
 
 std::size_t PublishBuilder::event_count() const {

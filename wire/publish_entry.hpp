@@ -65,6 +65,8 @@ class PublishBuilder {
   void set_request_id(std::string_view request_id);
   /// Before any event is added, if there may be more than kBatchEventsMax.
   void set_producer(const ProducerBatch& batch);
+  /// Makes each event a request of its own. Requires that nothing but add() is used.
+  void separate_events();
   [[nodiscard]] std::size_t event_count() const;
   /// False once finish() can only return too_large. From then on, nothing more is stored.
   [[nodiscard]] bool fits() const;
@@ -78,6 +80,9 @@ class PublishBuilder {
   struct Columns;
   std::unique_ptr<Columns> columns_;
 };
+
+/// False if PublishBuilder::finish() would refuse a request with this event as malformed.
+[[nodiscard]] bool is_well_formed(const EventView& event);
 
 struct RequestView {
   std::uint32_t first_event = 0;
@@ -158,6 +163,8 @@ class PublishView {
   /// See values::HeaderSize.
   [[nodiscard]] std::size_t counted_header_size(std::uint32_t ordinal) const;
   [[nodiscard]] bool every_event_has_id() const;
+  /// Whether each request is one event that PublishBuilder::add() describes in full.
+  [[nodiscard]] bool has_only_single_events() const;
   [[nodiscard]] bool has_takes() const;
   [[nodiscard]] bool has_producers() const;
   [[nodiscard]] bool has_copies() const;

@@ -171,6 +171,10 @@ bool principals_hold(const PublishColumns& columns) {
 
 }  // namespace
 
+bool is_well_formed(const EventView& event) {
+  return !event.topic.empty() && event.topic.size() <= kTopicBytesMax && event.id.size() <= kIdBytesMax;
+}
+
 BrokenRule broken_rule(const PublishColumns& columns) {
   const std::size_t events = columns.event_count();
   if (events == 0) { return {"an entry has at least one event"}; }

@@ -321,6 +321,11 @@ bool PublishView::is_batch() const {
   return state_->columns.request_id.present() || !state_->columns.commit_request.empty();
 }
 
+bool PublishView::has_only_single_events() const {
+  return request_count() == event_count() && state_->columns.expectation_request.empty() && !is_batch() &&
+         !has_takes() && !has_producers() && !has_copies() && !has_placed();
+}
+
 bool PublishView::has_takes() const {
   return !state_->columns.take_event.empty();
 }

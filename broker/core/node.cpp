@@ -171,19 +171,24 @@ void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone don
   if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
 }
 
-void Node::mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome) const {
+void Node::write_bundle(wire::PublishView events, std::uint32_t timeout_ms, EventDone done) {
+  if (parts_->writes.write_bundle(std::move(events), timeout_ms, std::move(done))) { loop_.request_turn(); }
+}
+
+void Node::mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome, std::uint32_t request) const {
   const Topics& topics = parts_->state.topics();
   if (!topics.has_partitioned()) { return; }
+  const wire::RequestView own = events.request(request);
   auto* const refused = std::get_if<wire::Refused>(&outcome);
-  if (refused != nullptr && refused->kind == wire::RefusalKind::id_reuse && refused->event < events.event_count()) {
-    refused->has_partitions = broker::has_partitions(topics, destination(events, refused->event));
+  if (refused != nullptr && refused->kind == wire::RefusalKind::id_reuse && refused->event < own.event_count) {
+    refused->has_partitions = broker::has_partitions(topics, destination(events, own.first_event + refused->event));
   }
   auto* const published = std::get_if<wire::Published>(&outcome);
-  if (published == nullptr || published->results.size() != events.event_count()) { return; }
+  if (published == nullptr || published->results.size() != own.event_count) { return; }
   std::string_view last_name;
   bool is_partitioned = false;
-  for (std::uint32_t ordinal = 0; ordinal < events.event_count(); ++ordinal) {
-    const std::string_view name = destination(events, ordinal);
+  for (std::uint32_t ordinal = 0; ordinal < own.event_count; ++ordinal) {
+    const std::string_view name = destination(events, own.first_event + ordinal);
     if (std::exchange(last_name, name) != name) { is_partitioned = broker::has_partitions(topics, name); }
     published->results[ordinal].has_partitions = is_partitioned;
   }

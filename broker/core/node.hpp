@@ -93,8 +93,11 @@ class Node {
   /// (docs/design/state.md#topics), a consumer group or a token. Also hands out events of a group for a want,
   /// or commits them. Answered within timeout_ms. `trace`: if the observer follows this write.
   void write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace = 0);
-  /// Sets `has_partitions` in the outcome of a publish, as far as this node has applied.
-  void mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome) const;
+  /// The same for 2 to kBundleEventsMax single events (PublishBuilder::separate_events). Each gets the outcome that
+  /// write() would give it.
+  void write_bundle(wire::PublishView events, std::uint32_t timeout_ms, EventDone done);
+  /// Sets `has_partitions` in the outcome of a publish, as far as this node has applied. `request`: of a bundle.
+  void mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome, std::uint32_t request = 0) const;
   /// Whether the topic has several partitions, as far as this node has applied.
   [[nodiscard]] bool has_partitions(const std::string& topic) const;
   /// Finds the events that the query names, among all that were committed before. write() then removes them.

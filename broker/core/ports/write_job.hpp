@@ -36,14 +36,22 @@ using TraceId = std::uint32_t;
 /// A node sets this bit in the number of a write that it hands over, if the leader is to follow the write as well.
 inline constexpr std::uint64_t kFollowedNumber = std::uint64_t{1} << 63U;
 
+/// Single events that travel together, each a request of its own (writing/bundle.hpp).
+struct Bundle;
+/// Splitting a bundle of this many takes the core about a millisecond.
+inline constexpr std::uint32_t kBundleEventsMax = 512;
+/// Gets the outcome of one event of a bundle.
+using EventDone = std::function<void(std::uint32_t ordinal, wire::Outcome)>;
+
 /// How a write came to this node.
 struct HandOver {
   Origin origin = Origin::local;
   std::uint64_t log_number = 0;  ///< WriteJob::log_number
   bool again = false;            ///< WriteJob::again
   TraceId trace = 0;
-  raft::NodeId peer = raft::kNobody;  ///< that forwarded it
-  SharedPipeline pipeline = nullptr;  ///< if it must keep its place among the writes of its connection
+  raft::NodeId peer = raft::kNobody;         ///< that forwarded it
+  SharedPipeline pipeline = nullptr;         ///< if it must keep its place among the writes of its connection
+  std::shared_ptr<Bundle> bundle = nullptr;  ///< WriteJob::bundle
 };
 
 /// The answer for a write that was handed to a leader whose own answer is missing.
@@ -83,7 +91,9 @@ struct WriteJob {
   std::uint64_t log_number = 0;  ///< its number in a log entry: wire::request_number of that node and `number`
   bool again = false;            ///< the forwarder that sent it had handed it over before
   TraceId trace = 0;
-  raft::NodeId peer = raft::kNobody;  ///< that forwarded it
+  raft::NodeId peer = raft::kNobody;         ///< that forwarded it
+  std::shared_ptr<Bundle> bundle = nullptr;  ///< null unless `request` is one
+  std::uint32_t request_count = 1;           ///< more in a bundle
   OutcomeDone done;
 
   /// An earlier try may have been stored.

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/core/writing/bundle.hpp"
 #include "broker/core/writing/commands.hpp"
 #include "raft/check.hpp"
 #include "wire/entry_checksum.hpp"
@@ -22,6 +23,8 @@ namespace {
 constexpr std::size_t kAppendCostTarget = std::size_t{1} << 20U;
 /// Encoding, verifying and applying one more entry takes about as long as this much data in an entry.
 constexpr std::size_t kEntryCostBytes = 1024;
+/// What a request of its own takes beside its event. Those of a bundle lack it, and are no cheaper to apply.
+constexpr std::size_t kRequestCostBytes = 160;
 /// Usually all waiting writes share the first entry of an append. Its list is allocated once, for up to this many.
 constexpr std::size_t kJobsReservedMax = 256;
 
@@ -53,7 +56,12 @@ class TopicCount {
 /// With the names of headers for each event, as readers and packs get them.
 [[nodiscard]] std::size_t expanded_bytes(const WriteJob& job) {
   const auto* events = std::get_if<wire::PublishView>(&job.request);
-  return size_of(job.request) + (events == nullptr ? 0 : events->columns().header_name_bytes());
+  return size_of(job.request) + (events == nullptr ? 0 : events->columns().header_name_bytes()) +
+         ((job.request_count - 1) * kRequestCostBytes);
+}
+
+[[nodiscard]] std::size_t requests_of_jobs(const std::vector<WriteJob>& jobs) {
+  return std::ranges::fold_left(jobs | std::views::transform(&WriteJob::request_count), 0UZ, std::plus());
 }
 
 [[nodiscard]] std::size_t bytes_of_jobs(const std::vector<WriteJob>& jobs) {
@@ -139,8 +147,13 @@ raft::Proposal Coalescer::encode(const std::vector<WriteJob>& jobs) {
 /// Writes that clients sent to this node are not handed to any other node, so they need no number.
 std::vector<std::uint64_t> Coalescer::numbers_of(const std::vector<WriteJob>& jobs) const {
   std::vector<std::uint64_t> numbers;
-  if (std::ranges::any_of(jobs, [](const WriteJob& job) { return job.log_number != 0; })) {
-    std::ranges::transform(jobs, std::back_inserter(numbers), &WriteJob::log_number);
+  if (std::ranges::all_of(jobs, [](const WriteJob& job) { return job.log_number == 0; })) { return numbers; }
+  for (const WriteJob& job : jobs) {
+    if (job.bundle) {
+      std::ranges::transform(job.bundle->events, std::back_inserter(numbers), &Bundle::Event::log_number);
+    } else {
+      numbers.push_back(job.log_number);
+    }
   }
   return numbers;
 }
@@ -171,16 +184,20 @@ void Coalescer::end_terms_before(raft::Term term) {
 
 /// The fate of a proposed entry is known. `outcomes` is null if another entry was committed in its place.
 void Coalescer::end(std::vector<WriteJob> jobs, std::vector<wire::Outcome>* outcomes) {
-  WEIR_CHECK(outcomes == nullptr || jobs.size() == outcomes->size());
+  WEIR_CHECK(outcomes == nullptr || requests_of_jobs(jobs) == outcomes->size());
   proposed_count_ -= static_cast<std::size_t>(
       std::ranges::count_if(jobs, [](const WriteJob& job) { return static_cast<bool>(job.done); }));
-  for (std::size_t i = 0; i < jobs.size(); ++i) {
-    if (!jobs[i].done) { continue; }
-    if (outcomes != nullptr) {
-      hooks_.answer(jobs[i], (*outcomes)[i]);
-    } else {
+  std::size_t next_request = 0;
+  for (WriteJob& job : jobs) {
+    const std::size_t first = std::exchange(next_request, next_request + job.request_count);
+    if (!job.done) { continue; }
+    if (outcomes == nullptr) {
       // Another leader's entry is committed in this place, so ours never will be. The write may be handed over again.
-      hooks_.give_back(std::move(jobs[i]));
+      hooks_.give_back(std::move(job));
+    } else if (job.bundle) {
+      hooks_.answer_bundle(job, std::span(*outcomes).subspan(first, job.request_count));
+    } else {
+      hooks_.answer(job, (*outcomes)[first]);
     }
   }
 }

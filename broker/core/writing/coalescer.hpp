@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,8 @@ class Coalescer {
     std::function<void(WriteJob)> give_back;
     /// Answers a write whose entry was applied. May move from both.
     std::function<void(WriteJob&, wire::Outcome&)> answer;
+    /// The same for a bundle, which has an outcome for each event.
+    std::function<void(WriteJob&, std::span<wire::Outcome>)> answer_bundle = {};
     /// Whether the entries of earlier leaders are applied. Until then, their log time may be ahead of this node's.
     std::function<bool()> knows_log_time;
     /// These writes have been appended, as the entry at this index.

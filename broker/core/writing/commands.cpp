@@ -9,6 +9,7 @@
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
 #include "broker/core/state/tables/topics/topics.hpp"
+#include "broker/core/writing/bundle.hpp"
 #include "values/partition_name.hpp"
 #include "values/secret.hpp"
 #include "wire/entry_limits.hpp"
@@ -127,7 +128,7 @@ struct Command<wire::PublishView> : Usually {
   static Forwarded decode_forwarded(const wire::Forward& forward) {
     auto events = wire::PublishView::verify_framed(forward.request);
     if (!events) { return std::unexpected(std::move(events.error().text)); }
-    if (events->request_count() != 1 || command(*events) != forward.command) {
+    if ((events->request_count() != 1 && !is_bundle(*events)) || command(*events) != forward.command) {
       return std::unexpected("a forwarded write must be one request of its kind");
     }
     return *std::move(events);

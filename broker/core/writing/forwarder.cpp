@@ -1,5 +1,6 @@
 #include "broker/core/writing/forwarder.hpp"
 
+#include <iterator>
 #include <utility>
 
 #include "broker/core/writing/commands.hpp"
@@ -24,13 +25,22 @@ bool is_not_taken(const wire::Refused& refused) {
 }
 
 Forwarder::Forwarder(PeerNetwork& network, Clock& clock, raft::NodeId self, std::uint64_t boot_nonce,
-                     std::function<void(WriteJob)> lead)
-    : network_(network), clock_(clock), self_(self), boot_nonce_(boot_nonce), lead_(std::move(lead)) {}
+                     std::function<void(WriteJob)> lead, Split split)
+    : network_(network),
+      clock_(clock),
+      self_(self),
+      boot_nonce_(boot_nonce),
+      lead_(std::move(lead)),
+      split_(std::move(split)) {}
 
 void Forwarder::submit(WriteJob job) {
   if (job.number == 0) {
     job.number = ++last_number_ | (job.trace != 0 ? kFollowedNumber : 0);
     job.log_number = wire::request_number(boot_nonce_, job.number);
+    if (job.bundle) {
+      job.bundle->set_numbers(boot_nonce_, job.number);
+      last_number_ = event_number(job.number, job.request_count - 1);
+    }
   }
   const std::uint64_t number = job.number;
   const auto place = jobs_.emplace(number, Job{.write = std::move(job)}).first;
@@ -42,10 +52,36 @@ void Forwarder::submit(WriteJob job) {
   }
 }
 
+Forwarder::Place Forwarder::split(Place bundle) {
+  const auto behind = std::next(bundle);
+  const std::uint64_t bundle_number = bundle->first;
+  Job whole = std::move(jobs_.extract(bundle).mapped());
+  for (WriteJob& event : split_(std::move(whole.write))) {
+    const std::uint64_t number = event.number;
+    jobs_.emplace_hint(behind, number,
+                       Job{.write = std::move(event),
+                           .handed_to = whole.handed_to,
+                           .not_before_us = whole.not_before_us,
+                           .hopeless_at_us = whole.hopeless_at_us,
+                           .bundle_number = bundle_number});
+  }
+  return behind;
+}
+
+template <class Holds>
+void Forwarder::split_handed_to(const Holds& holds) {
+  for (auto place = jobs_.begin(); place != jobs_.end();) {
+    const Job& job = place->second;
+    place =
+        job.write.bundle && job.handed_to != raft::kNobody && holds(job.handed_to) ? split(place) : std::next(place);
+  }
+}
+
 void Forwarder::leader_is(raft::NodeId leader) {
   if (leader == leader_) { return; }
   leader_ = leader;
   if (leader == raft::kNobody) { return; }
+  split_handed_to([leader](raft::NodeId node) { return node != leader; });
   for (auto& [number, job] : jobs_) {
     job.not_before_us = 0;
     const bool is_with_another = job.handed_to != raft::kNobody && job.handed_to != leader;
@@ -116,6 +152,7 @@ std::vector<WriteJob> Forwarder::take_out(const Ends& ends) {
 }
 
 void Forwarder::peer_lost(raft::NodeId peer) {
+  split_handed_to([peer](raft::NodeId node) { return node == peer; });
   auto lost =
       take_out([peer](const Job& job) { return job.handed_to == peer && job.write.repeatable == Repeatable::no; });
   for (auto& [number, job] : jobs_) {
@@ -124,13 +161,31 @@ void Forwarder::peer_lost(raft::NodeId peer) {
   for (auto& write : lost) { write.refuse(wire::RefusalKind::outcome_unknown, kHandedOver); }
 }
 
+/// A bundle gets one reply with a result for each event, or else a reply for each event.
 void Forwarder::replied(raft::NodeId from, wire::ForwardReply reply) {
-  const auto place = reply.boot_nonce == boot_nonce_ ? jobs_.find(reply.number) : jobs_.end();
-  if (place == jobs_.end()) {
-    return;  // answered already, or sent by an earlier process of this node
+  if (reply.boot_nonce != boot_nonce_) { return; }  // to an earlier process of this node
+  if (const auto behind = jobs_.lower_bound(reply.number); behind != jobs_.begin()) {
+    const WriteJob& before = std::prev(behind)->second.write;
+    if (before.bundle && reply.number <= event_number(before.number, before.request_count - 1)) {
+      split(std::prev(behind));
+    }
   }
+  if (const auto place = jobs_.find(reply.number); place != jobs_.end()) {
+    settle(from, place, std::move(reply.outcome));
+    return;
+  }
+  // It is answered already, or it is a bundle that was split meanwhile.
+  const auto* const published = std::get_if<wire::Published>(&reply.outcome);
+  for (std::uint32_t ordinal = 0; published != nullptr && ordinal < published->results.size(); ++ordinal) {
+    const auto event = jobs_.find(event_number(reply.number, ordinal));
+    if (event == jobs_.end() || event->second.bundle_number != reply.number) { continue; }
+    settle(from, event, wire::Published{.results = {published->results[ordinal]}});
+  }
+}
+
+void Forwarder::settle(raft::NodeId from, Place place, wire::Outcome outcome) {
   Job& job = place->second;
-  const auto* refused = std::get_if<wire::Refused>(&reply.outcome);
+  const auto* refused = std::get_if<wire::Refused>(&outcome);
   const bool unknown = refused != nullptr && refused->kind == wire::RefusalKind::outcome_unknown;
   if (!unknown && job.write.open_hand_overs > 0) { --job.write.open_hand_overs; }
   if (refused != nullptr && job.handed_to != from) {
@@ -145,7 +200,7 @@ void Forwarder::replied(raft::NodeId from, wire::ForwardReply reply) {
   }
   WriteJob write = std::move(job.write);
   jobs_.erase(place);
-  write.answer(std::move(reply.outcome));
+  write.answer(std::move(outcome));
 }
 
 void Forwarder::tick(const Why& why_no_leader) {

@@ -11,6 +11,7 @@
 
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/ports/write_job.hpp"
+#include "broker/core/writing/bundle.hpp"
 
 namespace weir::broker {
 
@@ -22,9 +23,12 @@ inline constexpr std::uint64_t kLeaderRetryUs = 50'000;
 
 class Forwarder {
  public:
-  /// `lead` takes a write when this node itself is the leader.
+  using Split = std::function<std::vector<WriteJob>(WriteJob)>;
+
+  /// `lead` takes a write when this node itself is the leader. A bundle is handed over at most once: `split` takes it
+  /// apart before anything is decided about one of its events.
   Forwarder(PeerNetwork& network, Clock& clock, raft::NodeId self, std::uint64_t boot_nonce,
-            std::function<void(WriteJob)> lead);
+            std::function<void(WriteJob)> lead, Split split = split_bundle);
 
   /// Takes a write. The caller has checked the limits. One of Origin::pipeline is handed over at once or refused.
   void submit(WriteJob job);
@@ -50,8 +54,16 @@ class Forwarder {
     std::uint64_t not_before_us = 0;         ///< after a "not leader": when to ask that node again
     /// Another node leads now: the one that has the write answers by then, or never; 0 = it still leads.
     std::uint64_t hopeless_at_us = 0;
+    std::uint64_t bundle_number = 0;  ///< of the bundle in which it was handed over
   };
+  using Place = std::map<std::uint64_t, Job>::iterator;
 
+  /// Returns the place behind its events.
+  Place split(Place bundle);
+  /// Splits the bundles that were handed to a node for which `holds` is true.
+  template <class Holds>
+  void split_handed_to(const Holds& holds);
+  void settle(raft::NodeId from, Place place, wire::Outcome outcome);
   void dispatch();
   void hand_over(std::uint64_t number, Job& job);
   void expire(std::uint64_t now_us, const Why& why_no_leader);
@@ -65,6 +77,7 @@ class Forwarder {
   raft::NodeId self_;
   std::uint64_t boot_nonce_;
   std::function<void(WriteJob)> lead_;
+  Split split_;
   raft::NodeId leader_ = raft::kNobody;
   std::map<std::uint64_t, Job> jobs_;  ///< by forward number, which is also the order of arrival
   std::uint64_t last_number_ = 0;

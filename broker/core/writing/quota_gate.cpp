@@ -73,7 +73,7 @@ std::optional<wire::Refused> QuotaGate::admit(WriteJob& job) {
         std::ranges::any_of(growths, [this](const auto& each) { return pending_.contains(each.first); });
     growths.clear();
     auto* const events = std::get_if<wire::PublishView>(&job.request);
-    if (events == nullptr || !(has_pending || job.is_tried_again() || may_be_stored(state_, *events))) {
+    if (events == nullptr || job.bundle || !(has_pending || job.is_tried_again() || may_be_stored(state_, *events))) {
       return refused;
     }
     *events = only_as_retry(*events);

@@ -1,13 +1,17 @@
 #include "broker/core/writing/writes.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <utility>
 
 #include "broker/core/state/query/group_start.hpp"
 #include "broker/core/state/query/partitioning.hpp"
 #include "broker/core/state/query/staging_checks.hpp"
+#include "broker/core/state/tables/schedule/envelope.hpp"
+#include "broker/core/writing/bundle.hpp"
 #include "broker/core/writing/commands.hpp"
+#include "raft/check.hpp"
 
 namespace weir::broker {
 namespace {
@@ -18,6 +22,15 @@ using wire::refusal;
   const raft::Term term = only_term(request);
   if (term == raft::Term{} || !replica.has_begun() || term >= replica.raft().current_term()) { return std::nullopt; }
   return refusal(wire::RefusalKind::overloaded, "the leader has changed since the commit arrived; try again");
+}
+
+[[nodiscard]] bool is_refusal(const wire::Outcome& outcome) {
+  return std::holds_alternative<wire::Refused>(outcome);
+}
+
+[[nodiscard]] bool is_behind_commit(const wire::Outcome& outcome) {
+  const auto* const refused = std::get_if<wire::Refused>(&outcome);
+  return refused != nullptr && refused->kind == wire::RefusalKind::transaction_busy;
 }
 
 }  // namespace
@@ -43,12 +56,14 @@ Writes::Writes(const Self& self, const LocalState& state, Replica& replica, cons
       cluster_backlog_(self, state, roster, replica, backlog, network, clock),
       quota_gate_(state, self.config().retention, self.config().looks_per_turn),
       own_repeats_(state, reader, packs),
-      forwarder_(network, clock, self.id(), self.config().random.boot_nonce,
-                 [this](WriteJob job) { submit(std::move(job)); }),
+      forwarder_(
+          network, clock, self.id(), self.config().random.boot_nonce, [this](WriteJob job) { submit(std::move(job)); },
+          [this](WriteJob job) { return split(std::move(job)); }),
       coalescer_(
           replica, log_time, clock,
           {.give_back = [this](WriteJob job) { give_back(std::move(job)); },
            .answer = [this](WriteJob& job, wire::Outcome& outcome) { answer(job, outcome); },
+           .answer_bundle = [this](WriteJob& job, std::span<wire::Outcome> outcomes) { answer_bundle(job, outcomes); },
            .knows_log_time = [this] { return replica_.is_in_own_term(state_.applied_index()); },
            .appended = [this](const std::vector<WriteJob>& jobs, raft::Index index) { show_appended(jobs, index); }}),
       pipelines_(clock, [this](WriteJob job) { attempt(std::move(job)); }) {}
@@ -59,6 +74,29 @@ bool Writes::write(WriteRequest request, std::uint32_t timeout_ms, Done done, Tr
 
 bool Writes::write(SharedPipeline pipeline, WriteRequest request, std::uint32_t timeout_ms, Done done) {
   return accept(std::move(request), timeout_ms, std::move(done), {.pipeline = std::move(pipeline)});
+}
+
+bool Writes::write_bundle(wire::PublishView events, std::uint32_t timeout_ms, EventDone done) {
+  const HandOver from{.bundle = bundle_of(events, std::move(done))};
+  return accept(
+      std::move(events), timeout_ms, [bundle = from.bundle](const wire::Outcome& outcome) { bundle->respond(outcome); },
+      from);
+}
+
+std::shared_ptr<Bundle> Writes::bundle_of(const wire::PublishView& events, EventDone done) const {
+  auto bundle = std::make_shared<Bundle>(std::vector<Bundle::Event>(events.event_count()), std::move(done));
+  for (std::uint32_t ordinal = 0; ordinal < events.event_count(); ++ordinal) {
+    if (!events.id(ordinal).empty() && state_.topics().remembers_ids(destination(events, ordinal))) {
+      bundle->events[ordinal].repeatable = Repeatable::yes;
+    }
+  }
+  return bundle;
+}
+
+std::vector<WriteJob> Writes::split(WriteJob job) {
+  std::vector<WriteJob> events = split_bundle(std::move(job));
+  for (WriteJob& event : events) { count_pending(event); }
+  return events;
 }
 
 Writes::Done Writes::shown(TraceId trace, Done done) const {
@@ -87,33 +125,53 @@ bool Writes::accept(WriteRequest request, std::uint32_t timeout_ms, Done done, c
                .again = from.again,
                .trace = from.trace,
                .peer = from.peer,
-               .done = nullptr};
-  const std::size_t bytes = size_of(job.request);
+               .bundle = from.bundle,
+               .request_count = from.bundle ? static_cast<std::uint32_t>(from.bundle->events.size()) : 1,
+               .done = std::move(done)};
+  return admit(std::move(job), from);
+}
+
+bool Writes::admit(WriteJob job, const HandOver& from) {
+  auto refused = refuse(job);
+  if (job.bundle && (refused || job.is_tried_again())) {
+    bool is_any_taken = false;
+    for (WriteJob& event : split_bundle(std::move(job))) { is_any_taken = admit(std::move(event), {}) || is_any_taken; }
+    return is_any_taken;
+  }
   const bool takes_space = is_permanent(disk_use(job.request, state_.topics()));
-  if (auto refused = refuse(job)) {
+  if (refused) {
     if (refused->kind == wire::RefusalKind::disk_full && takes_space) {
+      const std::size_t bytes = size_of(job.request);
       seen_.refused_bytes = seen_.refused_bytes == 0 ? bytes : std::min<std::uint64_t>(seen_.refused_bytes, bytes);
     }
     ++refused_;
-    done(*std::move(refused));
+    job.done(*std::move(refused));
     return false;
   }
   if (takes_space) { growth_.observe(storage::DiskSpace::enough); }
   if (!replica_.leads()) { replica_.note_client(); }
-  pending_bytes_ += bytes;
-  job.done = [this, token = scope().token(), bytes, done = std::move(done)](wire::Outcome outcome) mutable {
-    if (!token.is_cancelled()) {
-      pending_bytes_ -= bytes;
-      refused_ += std::holds_alternative<wire::Refused>(outcome) ? 1 : 0;
-    }
-    done(std::move(outcome));
-  };
+  count_pending(job);
   if (from.pipeline != nullptr) {
     pipelines_.submit(from.pipeline, std::move(job));
   } else {
     submit(std::move(job));
   }
   return true;
+}
+
+void Writes::count_pending(WriteJob& job) {
+  const std::size_t bytes = size_of(job.request);
+  taken_.bytes += bytes;
+  taken_.bundled += job.request_count - 1;
+  job.done = [this, token = scope().token(), bytes, count = job.request_count,
+              done = std::move(job.done)](wire::Outcome outcome) mutable {
+    if (!token.is_cancelled()) {
+      taken_.bytes -= bytes;
+      taken_.bundled -= count - 1;
+      refused_ += is_refusal(outcome) ? count : 0;
+    }
+    done(std::move(outcome));
+  };
 }
 
 std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
@@ -137,9 +195,10 @@ std::optional<wire::Refused> Writes::refuse(const WriteJob& job) const {
   if (auto refused = refuse_if_unfit()) { return refused; }
   const DiskUse use = disk_use(job.request, state_.topics());
   if (auto refused = refuse_for_space(use, bytes)) { return refused; }
-  if (pending_bytes_ + bytes > self_.config().pending.bytes_max || pending() >= self_.config().pending.requests_max) {
+  if (taken_.bytes + bytes > self_.config().pending.bytes_max ||
+      pending() + job.request_count > self_.config().pending.requests_max) {
     return refusal(wire::RefusalKind::overloaded,
-                   std::to_string(pending()) + " requests with " + std::to_string(pending_bytes_) +
+                   std::to_string(pending()) + " requests with " + std::to_string(taken_.bytes) +
                        " bytes are already waiting for the log; nothing was stored, try again a little later");
   }
   if (is_permanent(use) && seen_.memory == MemoryLeft::none) {
@@ -163,12 +222,12 @@ std::optional<wire::Refused> Writes::refuse_if_unfit() const {
 std::optional<wire::Refused> Writes::refuse_for_space(DiskUse use, std::size_t bytes) const {
   // Settings, removals and commits of groups are small, and may be what frees space.
   if (!is_permanent(use)) {
-    if (!replica_.leads() || growth_.admits(use, pending_bytes_)) { return std::nullopt; }
+    if (!replica_.leads() || growth_.admits(use, taken_.bytes)) { return std::nullopt; }
     return refusal(wire::RefusalKind::disk_full,
                    "the disk is full, and other changes have used the room that is left for them; nothing was changed: "
                    "try again a little later, or remove topics");
   }
-  if (space_for(pending_bytes_ + bytes) == storage::DiskSpace::nearly_full) {
+  if (space_for(taken_.bytes + bytes) == storage::DiskSpace::nearly_full) {
     return refusal(wire::RefusalKind::disk_full,
                    "the disk of this node has no room for more events; nothing was stored: remove topics or let them "
                    "keep less, free space, or ask another member");
@@ -212,6 +271,10 @@ void Writes::submit(WriteJob job) {
     if (!refused) { refused = refuse_late_commit(job.request, replica_); }
     if (!refused) { refused = place_events(job); }
     if (!refused) { refused = quota_gate_.admit(job); }
+    if (refused && job.bundle) {
+      for (WriteJob& event : split(std::move(job))) { submit(std::move(event)); }
+      return;
+    }
     if (refused) {
       job.answer(*std::move(refused));
       return;
@@ -231,13 +294,32 @@ void Writes::submit(WriteJob job) {
 }
 
 void Writes::answer(WriteJob& job, wire::Outcome& outcome) {
-  const auto* const refused = std::get_if<wire::Refused>(&outcome);
-  if (refused != nullptr && refused->kind == wire::RefusalKind::transaction_busy &&
-      waits_for_transactions(job.request)) {
+  if (is_behind_commit(outcome) && waits_for_transactions(job.request)) {
     behind_commits_.push_back(std::move(job));
   } else {
     own_repeats_.answer(job, outcome);
   }
+}
+
+/// A bundle is a first attempt, so its outcomes need no correction.
+void Writes::answer_bundle(WriteJob& job, std::span<wire::Outcome> outcomes) {
+  WEIR_CHECK(!job.is_tried_again());
+  if (std::ranges::any_of(outcomes, is_behind_commit)) {
+    std::vector<WriteJob> events = split(std::move(job));
+    for (auto [event, outcome] : std::views::zip(events, outcomes)) { answer(event, outcome); }
+    return;
+  }
+  const auto refusals = static_cast<std::uint64_t>(std::ranges::count_if(outcomes, is_refusal));
+  refused_ += refusals;
+  wire::Published together;
+  for (std::uint32_t ordinal = 0; ordinal < outcomes.size(); ++ordinal) {
+    if (job.origin == Origin::forwarded && refusals == 0) {
+      together.results.push_back(std::get<wire::Published>(outcomes[ordinal]).results.front());
+    } else {
+      job.bundle->done(ordinal, std::move(outcomes[ordinal]));
+    }
+  }
+  job.done(std::move(together));
 }
 
 void Writes::retry_behind_commits() {
@@ -267,7 +349,8 @@ std::optional<wire::Refused> Writes::place_events(WriteJob& job) {
   if (events == nullptr || events->has_producers() || !may_be_partitioned(*events, state_.topics())) {
     return std::nullopt;
   }
-  auto placed = in_partitions(*events, state_.topics(), partition_turn_++);
+  auto placed =
+      in_partitions(*events, state_.topics(), std::exchange(partition_turn_, partition_turn_ + job.request_count));
   if (!placed) { return std::move(placed.error()); }
   *events = *std::move(placed);
   return std::nullopt;
@@ -299,6 +382,8 @@ void Writes::give_back(WriteJob job) {
     submit(std::move(job));
   } else if (auto late = refuse_late_commit(job.request, replica_)) {
     job.answer(*std::move(late));  // a leader of an older release would take it
+  } else if (job.bundle && state_.level() < wire::Level::forwarded_bundles) {
+    for (WriteJob& event : split(std::move(job))) { forwarder_.submit(std::move(event)); }
   } else {
     if (Observer* observer = job.trace != 0 ? life_.close_observer() : nullptr) { observer->forwarded(job.trace); }
     forwarder_.submit(std::move(job));
@@ -306,24 +391,40 @@ void Writes::give_back(WriteJob job) {
 }
 
 bool Writes::receive(raft::NodeId peer, const wire::Forward& forward) {
-  auto answer = scope().guard([this, peer, number = forward.number, nonce = forward.boot_nonce](wire::Outcome outcome) {
+  const auto reply = [this, token = scope().token(), peer, nonce = forward.boot_nonce](std::uint64_t number,
+                                                                                       wire::Outcome outcome) {
+    if (token.is_cancelled()) { return; }
     // If this answer is lost, the forwarder notices by its deadline.
-    wire::ForwardReply reply{
+    wire::ForwardReply message{
         .number = number, .boot_nonce = nonce, .outcome = std::move(outcome), .applied = state_.applied_index()};
-    static_cast<void>(network_.send(peer, std::move(reply)));
-  });
+    static_cast<void>(network_.send(peer, std::move(message)));
+  };
   HandOver from{.origin = Origin::forwarded,
                 .log_number = wire::request_number(forward.boot_nonce, forward.number),
                 .again = forward.again,
                 .peer = peer};
   auto request = decode_forwarded(forward);
   if (!request) {
-    answer(refusal(wire::RefusalKind::malformed, std::move(request.error())));
+    reply(forward.number, refusal(wire::RefusalKind::malformed, std::move(request.error())));
     return false;
   }
   if (Observer* observer = (forward.number & kFollowedNumber) != 0 ? life_.close_observer() : nullptr) {
     from.trace = observer->take_over(peer, *request);
   }
+  if (const auto* events = std::get_if<wire::PublishView>(&*request); events != nullptr && is_bundle(*events)) {
+    from.bundle = bundle_of(*events, [reply, number = forward.number](std::uint32_t ordinal, wire::Outcome outcome) {
+      reply(event_number(number, ordinal), std::move(outcome));
+    });
+    from.bundle->set_numbers(forward.boot_nonce, forward.number);
+  }
+  auto answer = [reply, number = forward.number, bundle = from.bundle](wire::Outcome outcome) {
+    const auto* const published = std::get_if<wire::Published>(&outcome);
+    if (bundle && (published == nullptr || published->results.empty())) {
+      bundle->respond(outcome);  // the forwarder decides about each refused event by itself
+    } else {
+      reply(number, std::move(outcome));
+    }
+  };
   return accept(*std::move(request), forward.timeout_ms, std::move(answer), from);
 }
 

@@ -6,7 +6,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -55,6 +57,8 @@ class Writes : public Task {
   bool write(WriteRequest request, std::uint32_t timeout_ms, Done done, TraceId trace = 0);
   /// The same for a write that must not overtake the earlier ones of its pipeline.
   bool write(SharedPipeline pipeline, WriteRequest request, std::uint32_t timeout_ms, Done done);
+  /// The same for single events (is_bundle()), each of which gets its own outcome.
+  bool write_bundle(wire::PublishView events, std::uint32_t timeout_ms, EventDone done);
   /// The same for a write that another node hands over. The answer goes to that node.
   bool receive(raft::NodeId from, const wire::Forward& forward);
   void receive(raft::NodeId from, wire::ForwardReply reply) { forwarder_.replied(from, std::move(reply)); }
@@ -84,9 +88,9 @@ class Writes : public Task {
 
   // --- resources
   [[nodiscard]] std::size_t pending() const {
-    return pipelines_.pending() + forwarder_.pending() + coalescer_.pending() + behind_commits_.size();
+    return pipelines_.pending() + forwarder_.pending() + coalescer_.pending() + behind_commits_.size() + taken_.bundled;
   }
-  [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
+  [[nodiscard]] std::size_t pending_bytes() const { return taken_.bytes; }
   /// Whether the disk has room. If writes were refused for want of it, there must be room for the smallest of them.
   [[nodiscard]] storage::DiskSpace room() const { return space_for(seen_.refused_bytes); }
   /// Whether this node's disk is full, or those of so many followers that it refuses events.
@@ -100,6 +104,11 @@ class Writes : public Task {
   [[nodiscard]] std::uint64_t forwarded() const { return forwarder_.forwarded(); }
 
  private:
+  /// Of the writes that were taken and are not answered.
+  struct Taken {
+    std::size_t bytes = 0;
+    std::size_t bundled = 0;  ///< the events of bundles, but for the first of each
+  };
   struct SeenRoom {
     MemoryLeft memory = MemoryLeft::enough;
     storage::DiskSpace space = storage::DiskSpace::enough;
@@ -107,6 +116,12 @@ class Writes : public Task {
   };
 
   bool accept(WriteRequest request, std::uint32_t timeout_ms, Done done, const HandOver& from);
+  /// Refuses the write, or counts it as pending and sends it on its way.
+  bool admit(WriteJob job, const HandOver& from);
+  void count_pending(WriteJob& job);
+  [[nodiscard]] std::shared_ptr<Bundle> bundle_of(const wire::PublishView& events, EventDone done) const;
+  /// The events of a pending bundle, as pending writes of their own.
+  [[nodiscard]] std::vector<WriteJob> split(WriteJob job);
   /// Why the write is not accepted; nullopt if it is.
   [[nodiscard]] std::optional<wire::Refused> refuse(const WriteJob& job) const;
   [[nodiscard]] std::optional<wire::Refused> refuse_if_unfit() const;
@@ -121,6 +136,7 @@ class Writes : public Task {
   void submit(WriteJob job);
   /// Apply has decided.
   void answer(WriteJob& job, wire::Outcome& outcome);
+  void answer_bundle(WriteJob& job, std::span<wire::Outcome> outcomes);
   void retry_behind_commits();
   /// For Pipelines: gives the write to the leader, which may be this node.
   void attempt(WriteJob job);
@@ -150,7 +166,7 @@ class Writes : public Task {
   Coalescer coalescer_;
   Pipelines pipelines_;
   std::vector<WriteJob> behind_commits_;  ///< they wait until a transaction is published
-  std::size_t pending_bytes_ = 0;         ///< of writes that were taken and are not answered
+  Taken taken_;
   SeenRoom seen_;
   std::uint64_t refused_ = 0;
   std::uint32_t partition_turn_ = 0;  ///< for requests whose events have neither keys nor ids

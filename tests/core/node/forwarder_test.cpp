@@ -60,6 +60,82 @@ class ForwarderTest : public testing::Test {
 };
 using Forwarding = ForwarderTest;
 
+/// Three events were handed to the second node as number 1. The one in the middle has no id.
+class ForwardingBundles : public ForwarderTest {
+ protected:
+  ForwardingBundles() {
+    outcomes.resize(3);
+    const auto bundle = std::make_shared<Bundle>(
+        std::vector<Bundle::Event>{{Repeatable::yes}, {Repeatable::no}, {Repeatable::yes}},
+        [this](std::uint32_t ordinal, const wire::Outcome& outcome) { outcomes[ordinal] += text_of(outcome); });
+    const Request last{.events = {{.id = "c"}}};
+    forwarder.leader_is(kSecondNode);
+    forwarder.submit({.request = wire::PublishView::verify(merged({kWithId, kWithoutId, last}, 0)).value(),
+                      .deadline_us = clock.deadline_us(1'000),
+                      .bundle = bundle,
+                      .request_count = 3,
+                      .done = [bundle](const wire::Outcome& outcome) { bundle->respond(outcome); }});
+    EXPECT_THAT(forwards(), ElementsAre("1: 3"));
+  }
+  /// "number: events" of each.
+  std::vector<std::string> forwards() {
+    std::vector<std::string> texts;
+    for (const auto& [to, forward] : network.take<wire::Forward>()) {
+      const std::uint32_t count = wire::PublishView::verify(forward.request).value().event_count();
+      texts.push_back(std::to_string(forward.number) + ": " + std::to_string(count) + (forward.again ? " again" : ""));
+    }
+    return texts;
+  }
+  static wire::Outcome all_stored() {
+    wire::Published published;
+    for (std::uint64_t n = 0; n < 3; ++n) {
+      published.results.push_back({.offset = Offset{n}, .position = Position{n + 1}});
+    }
+    return published;
+  }
+};
+
+TEST_F(ForwardingBundles, OneReplyRespondsToAllEventsAndToNoOtherWrite) {
+  submit(kWithId);
+  EXPECT_THAT(forwards(), ElementsAre("5: 1"));
+  reply(kSecondNode, 1, all_stored());
+  reply(kSecondNode, 4, all_stored());
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "1@2", "2@3", ""));
+}
+
+TEST_F(ForwardingBundles, AnEventThatWasNotTakenIsRetriedAlone) {
+  reply(kSecondNode, 4, refusal(wire::RefusalKind::id_reuse));
+  reply(kSecondNode, 3, refusal(wire::RefusalKind::not_leader));
+  reply(kSecondNode, 2, stored());
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "", "id_reuse(0)"));
+  pass_ms(100);
+  EXPECT_THAT(forwards(), ElementsAre("3: 1"));
+}
+
+TEST_F(ForwardingBundles, OnlyEventsWithIdsOutliveTheLeader) {
+  forwarder.peer_lost(kSecondNode);
+  EXPECT_THAT(outcomes, ElementsAre("", "outcome_unknown(0)", ""));
+  forwarder.leader_is(kThirdNode);
+  EXPECT_THAT(forwards(), ElementsAre("2: 1 again", "4: 1 again"));
+  reply(kThirdNode, 2, stored());
+  reply(kThirdNode, 4, refusal(wire::RefusalKind::id_reuse));
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "outcome_unknown(0)", "outcome_unknown(0)"));
+}
+
+TEST_F(ForwardingBundles, TheReplyOfAFormerLeaderStillCountsForEachEvent) {
+  forwarder.leader_is(kThirdNode);
+  EXPECT_THAT(forwards(), ElementsAre("2: 1 again", "4: 1 again"));
+  reply(kThirdNode, 2, stored());
+  reply(kSecondNode, 1, all_stored());
+  EXPECT_THAT(outcomes, ElementsAre("0@1", "1@2", "2@3"));
+  EXPECT_EQ(forwarder.pending(), 0U);
+}
+
+TEST_F(ForwardingBundles, AllEventsEndAtTheirDeadline) {
+  pass_ms(1'000);
+  EXPECT_THAT(outcomes, testing::Each("outcome_unknown(0)"));
+}
+
 TEST_F(Forwarding, WaitsForALeaderAndHandsOverToIt) {
   submit(kWithoutId);
   EXPECT_THAT(receivers(), IsEmpty());

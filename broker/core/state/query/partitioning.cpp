@@ -126,8 +126,9 @@ std::expected<wire::PublishView, wire::Refused> in_partitions(const wire::Publis
     const auto& [count, keyless] = placings[number];
     const bool has_key = !request.key(ordinal).empty() || request.has_empty_key(ordinal);
     const std::string_view by = has_key || keyless ? request.key(ordinal) : request.id(ordinal);
-    const std::uint32_t partition =
-        has_key || !by.empty() ? partition_of_key(by, count) : keyless.value_or(turn % count);
+    const std::uint32_t partition = has_key || !by.empty()
+                                        ? partition_of_key(by, count)
+                                        : keyless.value_or((turn + request.request_of(ordinal)) % count);
     std::string& name = names[{number, partition}];
     if (name.empty()) { name = values::partition_name(values::whole_topic(request.topics()[number]), partition); }
     placed[ordinal] = name;

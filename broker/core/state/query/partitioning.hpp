@@ -39,8 +39,8 @@ void expect_next(wire::PublishBuilder& builder, std::string_view topic, std::opt
                                                                      const wire::RequestView& request);
 
 /// The request with each event in its partition: by its key, else the one that the request has an expectation for, else
-/// by its id, else by the request's id, else by `turn`. A request that was placed before is placed anew, but
-/// for the events that its client has placed.
+/// by its id, else by the request's id, else by `turn`, which each request of a bundle advances. A request that was
+/// placed before is placed anew, but for the events that its client has placed.
 [[nodiscard]] std::expected<wire::PublishView, wire::Refused> in_partitions(const wire::PublishView& request,
                                                                             const Topics& topics, std::uint32_t turn);
 
