@@ -87,6 +87,10 @@ testing::AssertionResult both_checks_agree(std::string_view text, std::size_t de
   const std::vector<char> exact(text.begin(), text.end());
   const auto fast = find_json_fault({exact.data(), exact.size()}, depth_max);
   const auto slow = parse_for_json_fault(text, depth_max);
+  const auto members = is_usual_json(text, depth_max) ? values::json_members(text) : std::nullopt;
+  if (usual_json_members({exact.data(), exact.size()}, depth_max) != members) {
+    return testing::AssertionFailure() << testing::PrintToString(std::string(text)) << " is listed wrongly";
+  }
   if (fast ? slow && fast->kind == slow->kind && fast->text == slow->text : !slow) {
     return testing::AssertionSuccess();
   }

@@ -287,10 +287,11 @@ std::optional<EventAdder::Elements> EventAdder::unchecked_elements(std::string_v
 
 Added EventAdder::add_line(std::string_view line, std::uint32_t number) {
   // The payload is nested one level deep in its line.
-  if (auto fault = find_json_fault(line, limits_.json_depth_max + 1)) {
+  const auto members = usual_members(line, limits_.json_depth_max + 1);
+  if (auto fault = members ? std::nullopt : find_json_fault(line, limits_.json_depth_max + 1)) {
     return reject(number, bad_line(*std::move(fault), line));
   }
-  auto parsed = event_from_json(line, limits_, shared_);
+  auto parsed = members ? event_from_members(*members, limits_, {}, shared_) : event_from_json(line, limits_, shared_);
   if (!parsed) { return reject(number, std::move(parsed.error())); }
   if (parsed->kind == LineKind::control) { return {}; }
   auto id = id_instead_of_own(line);

@@ -7,6 +7,7 @@
 
 #include "broker/runtime/decimal.hpp"
 #include "broker/service/write/json_check.hpp"
+#include "broker/service/write/usual_json.hpp"
 #include "values/hex.hpp"
 #include "values/json_slices.hpp"
 #include "values/little_endian.hpp"
@@ -207,6 +208,15 @@ std::vector<JsonMember> json_members(std::string_view object) {
   members.reserve(slices.size());
   for (const auto& [name, value] : slices) { members.push_back({unescaped(name), value}); }
   if (members.size() == kJsonListedMax) { members.back() = {"(more than 65536 members)", "0"}; }
+  return members;
+}
+
+std::optional<std::vector<JsonMember>> usual_members(std::string_view text, std::size_t depth_max) {
+  const auto slices = usual_json_members(text, depth_max);
+  if (!slices) { return std::nullopt; }
+  std::vector<JsonMember> members;
+  members.reserve(slices->size());
+  for (const auto& [name, value] : *slices) { members.emplace_back(std::string(name), value); }
   return members;
 }
 

@@ -30,6 +30,9 @@ inline constexpr std::size_t kJsonListedMax = 65'537;
 /// The members of a checked object, in their order. Requires json_kind(object) == object. The last of kJsonListedMax
 /// has a name that says so, and that no request knows.
 [[nodiscard]] std::vector<JsonMember> json_members(std::string_view object);
+/// Checks `text` and lists its members in one pass. Returns nullopt for all but the usual objects (usual_json.hpp):
+/// check_json() then decides.
+[[nodiscard]] std::optional<std::vector<JsonMember>> usual_members(std::string_view text, std::size_t depth_max);
 /// The first kJsonListedMax elements of a checked array. Requires json_kind(array) == array.
 [[nodiscard]] std::vector<std::string_view> json_elements(std::string_view array);
 /// The text of a checked string. Requires json_kind(string) == string. It is UTF-8, unless the string is part of a

@@ -183,7 +183,9 @@ std::span<const WsMessageType> ws_message_types() {
 
 WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limits, std::uint64_t now_ms,
                             const Lineage& lineage) {
-  const auto shallow = check_json(frame_text, limits.json_depth_max + 1);
+  auto members = usual_members(frame_text, limits.json_depth_max + 1);
+  const auto shallow =
+      members ? std::expected<void, values::InputError>() : check_json(frame_text, limits.json_depth_max + 1);
   if (!shallow) {
     // Only a batch may be deeper.
     auto deep = check_json(frame_text, limits.json_depth_max + kLevelsAboveData);
@@ -192,7 +194,7 @@ WsOperation parse_operation(std::string_view frame_text, const HttpLimits& limit
   if (json_kind(frame_text) != JsonKind::object) {
     return WsRefused{{}, {}, bad_request("a frame must be one JSON object")};
   }
-  WsRequest frame{json_members(frame_text), {}, {}, limits, lineage, now_ms};
+  WsRequest frame{members ? *std::move(members) : json_members(frame_text), {}, {}, limits, lineage, now_ms};
   const auto op = take_envelope(frame);
   if (!op) { return frame.refuse(op.error()); }
   const auto* const type = std::ranges::find(kMessageTypes, *op, &WsMessageType::op);

@@ -16,6 +16,14 @@ namespace weir::broker {
 
 namespace {
 
+/// Bounds the stack.
+constexpr std::size_t kJsonLevelsMax = 128;
+
+/// What becomes of the members of nested objects.
+struct Unlisted {
+  void operator()(std::string_view /*name*/, std::string_view /*value*/) const {}
+};
+
 /// Each function takes the place where its part of the grammar begins, and returns the place behind it. Null: it is not
 /// there, or not usual.
 class JsonRecognizer {
@@ -29,12 +37,16 @@ class JsonRecognizer {
 
   /// With the space in front of it. `levels`: how many arrays and objects may still be opened.
   [[nodiscard, gnu::always_inline]] const char* value(const char* at, std::size_t levels) {
-    at = space(at);
+    return value_here(space(at), levels);
+  }
+
+  /// Without that space.
+  [[nodiscard, gnu::always_inline]] const char* value_here(const char* at, std::size_t levels) {
     switch (peek(at)) {
       case '"':
         return string(at + 1);
       case '{':
-        return levels == 0 ? nullptr : object(at + 1, levels - 1);
+        return levels == 0 ? nullptr : object(at + 1, levels - 1, Unlisted{});
       case '[':
         return levels == 0 ? nullptr : array(at + 1, levels - 1);
       case 't':
@@ -46,6 +58,13 @@ class JsonRecognizer {
       default:
         return number(at);
     }
+  }
+
+  /// An object, with the space in front of it. Adds its members to `members`. Requires levels > 0.
+  [[nodiscard]] const char* listed_object(const char* at, std::size_t levels, values::JsonMembers& members) {
+    at = space(at);
+    const auto list = [&members](std::string_view name, std::string_view value) { members.emplace_back(name, value); };
+    return peek(at) == '{' ? object(at + 1, levels - 1, list) : nullptr;
   }
 
  private:
@@ -178,13 +197,15 @@ class JsonRecognizer {
   }
 
   /// Behind its opening brace. Two names with the same hash are left to the parser, which compares them.
-  [[nodiscard]] const char* object(const char* at, std::size_t levels) {
+  template <class OnMember>
+  [[nodiscard]] const char* object(const char* at, std::size_t levels, OnMember on_member) {
     at = space(at);
     if (peek(at) == '}') { return at + 1; }
     const std::size_t first = open_names_;
     Word seen = 0;  // a bit for each name, by its hash: most names need no search
     for (;; at = space(at + 1)) {
       Word hash = 0;
+      const char* const quote = at;
       at = peek(at) == '"' ? name(at + 1, hash) : nullptr;
       if (at == nullptr || open_names_ == kOpenNamesMax) { return nullptr; }
       const Word bit = Word{1} << (hash >> 58U);
@@ -192,9 +213,13 @@ class JsonRecognizer {
       if ((seen & bit) != 0 && std::ranges::find(earlier, hash) != earlier.end()) { return nullptr; }
       seen |= bit;
       hashes_[open_names_++] = hash;
+      const std::string_view own_name(quote + 1, at - 1);
       at = space(at);
-      at = peek(at) == ':' ? value(at + 1, levels) : nullptr;
+      if (peek(at) != ':') { return nullptr; }
+      const char* const begin = space(at + 1);
+      at = value_here(begin, levels);
       if (at == nullptr) { return nullptr; }
+      on_member(own_name, std::string_view(begin, at));
       at = space(at);
       if (peek(at) != ',') { break; }
     }
@@ -211,12 +236,23 @@ class JsonRecognizer {
 }  // namespace
 
 bool is_usual_json(std::string_view text, std::size_t depth_max) {
-  constexpr std::size_t kLevelsMax = 128;  // bounds the stack
   if (text.empty()) { return false; }
   const char* const end = text.data() + text.size();
   JsonRecognizer recognizer(end);
-  const char* const behind = recognizer.value(&text.front(), std::min(depth_max, kLevelsMax));
+  const char* const behind = recognizer.value(&text.front(), std::min(depth_max, kJsonLevelsMax));
   return behind != nullptr && recognizer.space(behind) == end;
+}
+
+std::optional<values::JsonMembers> usual_json_members(std::string_view text, std::size_t depth_max) {
+  constexpr std::size_t kMembersUsual = 8;
+  if (text.empty() || depth_max == 0) { return std::nullopt; }
+  const char* const end = text.data() + text.size();
+  JsonRecognizer recognizer(end);
+  values::JsonMembers members;
+  members.reserve(kMembersUsual);
+  const char* const behind = recognizer.listed_object(&text.front(), std::min(depth_max, kJsonLevelsMax), members);
+  if (behind == nullptr || recognizer.space(behind) != end) { return std::nullopt; }
+  return members;
 }
 
 }  // namespace weir::broker
