@@ -7,9 +7,10 @@ from collections.abc import Mapping
 from functools import partial
 
 from cluster import die_with_parent
+from limping import WiredCluster
 
 from .plan import Benchmark, Failed, Figures, Rows, Step, Table, Trial, in_turn, single
-from .testbed import CPU, FILL_BOUND_S, P50, P99, RATE, Testbed, client_environment, meanwhile
+from .testbed import CPU, FILL_BOUND_S, P50, P99, RATE, Testbed, client_environment, figures_of, generate, meanwhile
 
 BATCHES = "pub --protocol bin --batch 100 --in-flight 64000"
 ONE = "pub --protocol ws --in-flight 1"
@@ -38,6 +39,11 @@ OTHER_LOADS = {
     "delivery to one reader": "e2e --protocol ws --rate 1000",
     "fan-out to 1,000 readers": "fanout --protocol ws --rate 1000 --readers 1000",
 }
+ROUND_TRIP_S = 0.02
+DISTANT_LOADS = {
+    "single events, WebSocket": "pub --protocol ws --in-flight 4000",
+    "single events, HTTP": "pub --protocol http --clients 64",
+}
 
 
 def on_new_brokers(row: str, load: str, env: Mapping[str, str] | None = None, protected: bool = False) -> Step:
@@ -51,6 +57,20 @@ def on_new_brokers(row: str, load: str, env: Mapping[str, str] | None = None, pr
 
 def work(loads: Mapping[str, str]) -> list[Table]:
     return [Table("work", "work", [on_new_brokers(row, load) for row, load in loads.items()])]
+
+
+def far_apart(load: str, trial: Trial) -> Figures:
+    options = trial.options
+    with WiredCluster(weir=str(trial.weir), parent=options.dir) as cluster:
+        cluster.shape(ROUND_TRIP_S, 0)
+        command = [options.weir, "bench", *load.split(), "--json", "--server", cluster.wait_for_leader().http_address]
+        command += ["--seconds", options.seconds, "--warm-up", options.warm_up]
+        return figures_of(generate(trial, command, options.seconds))
+
+
+def rates(_: Namespace) -> list[Table]:
+    distant = [single(row, partial(far_apart, load)) for row, load in DISTANT_LOADS.items()]
+    return [*work(STANDARD_LOADS | OTHER_LOADS), Table("distant", f"{ROUND_TRIP_S * 1000:g} ms between nodes", distant)]
 
 
 def beside_a_reader(bed: Testbed, load: str) -> Figures:
@@ -116,5 +136,5 @@ def cost_options(parser: ArgumentParser) -> None:
 STANDARD = Benchmark(
     "standard", "the main kinds of work, briefly", lambda _: work(STANDARD_LOADS), rounds=4, seconds=2, warm_up=0.5
 )
-RATES = Benchmark("rates", "every kind of work", lambda _: work(STANDARD_LOADS | OTHER_LOADS))
+RATES = Benchmark("rates", "every kind of work", rates)
 COSTS = Benchmark("costs", "what ids, duplicates, TLS, two flushes and a reader of old events add", costs, cost_options)
