@@ -151,6 +151,91 @@ TEST_F(FramedWrites, TheirTimeoutRunsWhileTheWorkersAreBusy) {
   EXPECT_EQ(outcomes.back(), "patient 0@1");
 }
 
+class BundledEvents : public FramedWrites {
+ protected:
+  static constexpr std::size_t kFlood = 1'000;
+  static constexpr std::size_t kEventBytes = wire::kBodyFrameBytesMin / 4;
+
+  void send(PublishLane::Sender sender, const std::string& name, std::uint32_t timeout_ms = 60'000) {
+    const std::string body(kEventBytes, 'x');
+    lane->publish(
+        sender, {.topic = "t", .id = name, .body = body}, {.timeout_ms = timeout_ms},
+        [this, name](const wire::Outcome& outcome) { outcomes.push_back(name + " " + test::text_of(outcome)); });
+  }
+};
+
+TEST_F(BundledEvents, ThoseOfAllConnectionsKeepTheirPlaceAndWaitForNoWorker) {
+  for (std::uint64_t connection = 0; const char* name : {"a", "b", "c", "d"}) {
+    send({.connection = ++connection}, name);
+  }
+  send({.connection = 1}, "a");
+  write(1, "other");
+  send({.connection = 1}, "e");
+  run();
+  EXPECT_THAT(outcomes, ElementsAre("a 0@1", "b 1@2", "c 2@3", "d 3@4", "a 0@1d", "other 4@5", "e 5@6"));
+  EXPECT_EQ(framed_bytes(), 0U);
+}
+
+TEST_F(BundledEvents, ThoseOfAFloodAreCompressedAndOthersPassThem) {
+  send({.connection = 1}, "before");
+  for (const char* name : {"a", "b", "c", "d"}) { send({.connection = 1, .in_flight = kFlood}, name); }
+  send({.connection = 2}, "modest");
+  send({.connection = 1}, "e");
+  run();
+  send({.connection = 1}, "behind");
+  write(1, "other");
+  run();
+  EXPECT_THAT(outcomes, ElementsAre("before 0@1", "modest 1@2"));
+  EXPECT_EQ(work(), 1U);
+  EXPECT_THAT(outcomes, ElementsAre("before 0@1", "modest 1@2", "a 2@3", "b 3@4", "c 4@5", "d 5@6", "e 6@7",
+                                    "behind 7@8", "other 8@9"));
+  EXPECT_EQ(framed_bytes(), 5 * kEventBytes);
+}
+
+TEST_F(BundledEvents, EachKeepsItsTimeout) {
+  for (const char* name : {"a", "b", "c", "d"}) { send({.connection = 1, .in_flight = kFlood}, name, 1); }
+  send({.connection = 1, .in_flight = kFlood}, "patient");
+  context.restart();
+  while (outcomes.size() < 4) { ASSERT_GT(context.run_one(), 0U); }
+  EXPECT_THAT(outcomes, ElementsAre("a overloaded(0)", "b overloaded(0)", "c overloaded(0)", "d overloaded(0)"));
+  EXPECT_EQ(work(), 1U);
+  EXPECT_EQ(outcomes.back(), "patient 0@1");
+}
+
+TEST_F(BundledEvents, LaterOnesDoNotWaitForTheOutcomeOfEarlierOnes) {
+  for (int turn = 0; turn < 3; ++turn) {
+    for (const char* name : {"a", "b"}) { send({.connection = 1}, name + std::to_string(turn)); }
+    context.restart();
+    context.poll();  // the disk completes nothing
+  }
+  EXPECT_THAT(outcomes, IsEmpty());
+  EXPECT_EQ(alone.node->counters().pending_requests, 6U);
+  alone.settle();
+  run();
+  EXPECT_THAT(outcomes, testing::SizeIs(6));
+}
+
+TEST_F(BundledEvents, MoreThanABundleHoldsAreStoredInOrder) {
+  gateway->set_backpressure({});
+  std::vector<std::string> expected;
+  for (std::size_t n = 0; n < (2 * kBundleEventsMax) + 1; ++n) {
+    expected.push_back(std::to_string(n) + "@" + std::to_string(n + 1));
+    lane->publish({.connection = n % 3}, {.topic = "t"}, {.timeout_ms = 1'000},
+                  [this](const wire::Outcome& outcome) { outcomes.push_back(test::text_of(outcome)); });
+  }
+  run();
+  EXPECT_EQ(outcomes, expected);
+}
+
+TEST(EventBundlers, LeaveOutWhatIsLargeTracedOrWouldSpoilTheOthers) {
+  const std::string text(EventBundler::kEventBytesMax, 'x');
+  EXPECT_TRUE(EventBundler::suits({.topic = "t"}, {}));
+  EXPECT_FALSE(EventBundler::suits({.topic = "t", .body = text}, {}));
+  EXPECT_FALSE(EventBundler::suits({.topic = "t"}, {.traced_since_us = 1}));
+  EXPECT_FALSE(EventBundler::suits({.topic = ""}, {}));
+  EXPECT_FALSE(EventBundler::suits({.topic = "t", .id = std::string_view(text).substr(0, 257)}, {}));
+}
+
 TEST_F(FramedWrites, ThoseThatWaitEndWithTheirNetThread) {
   auto net = std::make_unique<boost::asio::io_context>(1);
   lane = gateway->lane(net->get_executor(), workers.get_executor());

@@ -129,8 +129,8 @@ bool EventAdder::has_own_id() const {
 Added EventAdder::add_alone(EventInput& event) {
   event.topic = publish_.topic;
   if (auto checked = check_marks(event); !checked) { return refuse(std::move(checked.error())); }
-  builder_.add(event.view());
-  publish_.ids.push_back(std::move(event.id));
+  publish_.ids.push_back(event.id);
+  publish_.event = std::make_unique<EventInput>(std::move(event));
   return {};
 }
 

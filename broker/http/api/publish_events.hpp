@@ -26,7 +26,8 @@ struct PublishBody {
 /// Names the line, or the element of an array, that caused the failure.
 [[nodiscard]] Failure in_line(std::uint32_t line, Failure failure);
 
-/// Adds the events to `builder`, and what the answer says of them to `publish`, whose topic is set.
+/// Adds the events to `builder`, and what the answer says of them to `publish`, whose topic is set. A single
+/// event goes to `publish.event` instead.
 [[nodiscard]] std::expected<void, Failure> read_events(const PublishBody& body, PublishRequest& publish,
                                                        wire::PublishBuilder& builder);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "broker/core/names/topic.hpp"
 #include "broker/http/api/expectation.hpp"
@@ -38,7 +39,7 @@ std::expected<Atomic, Failure> parse_atomic(const Request& request, const Inputs
 
 std::expected<PublishRequest, Failure> parse_publish(const Request& request, std::string_view topic,
                                                      std::string_view epoch, const HttpLimits& limits, Plus plus,
-                                                     const wire::SenderSettings& of_topic) {
+                                                     const wire::SenderSettings& of_topic, Encoding encoding) {
   if (auto checked = check_topic(topic); !checked) { return std::unexpected(bad_request(std::move(checked.error()))); }
   auto read = ignores_query(request, of_topic) ? Inputs() : request.read_url(kPublishInputs);
   if (!read) { return std::unexpected(std::move(read.error())); }
@@ -73,6 +74,10 @@ std::expected<PublishRequest, Failure> parse_publish(const Request& request, std
   if (publish.ids.size() == publish.invalid.size()) {
     if (*expected_next) { return std::unexpected(bad_request("a batch without events cannot expect an offset")); }
     return publish;
+  }
+  if (publish.event) {
+    if (encoding == Encoding::lazy && !publish.expected_next && publish.ack == Ack::quorum) { return publish; }
+    builder.add(std::exchange(publish.event, nullptr)->view());
   }
   if (*expected_next) { expect_end(builder, topic, partition, **expected_next); }
   auto events = builder.finish_view();

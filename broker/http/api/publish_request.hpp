@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "broker/http/api/event_input.hpp"
 #include "broker/http/api/problem.hpp"
 #include "broker/http/api/publish_inputs.hpp"
 #include "broker/http/inputs/reader.hpp"
@@ -23,9 +25,12 @@ namespace weir::broker::http {
 
 enum class Shape : std::uint8_t { single = 1, batch = 2 };
 enum class Ack : std::uint8_t { quorum = 1, none = 2 };
+/// `lazy`: a single event stays as it is if ClientSession::publish() can take it.
+enum class Encoding : std::uint8_t { eager = 1, lazy = 2 };
 
 struct PublishRequest {
   std::optional<wire::PublishView> events;  ///< the valid ones, if there are any
+  std::unique_ptr<EventInput> event;        ///< with Encoding::lazy, in their place; it points into the request
   std::string topic;
   std::vector<std::string> ids;      ///< one per event; empty = none
   std::vector<std::uint32_t> lines;  ///< of a batch: the line of each event, from 1
@@ -52,7 +57,8 @@ struct PublishRequest {
 [[nodiscard]] std::expected<PublishRequest, Failure> parse_publish(const Request& request, std::string_view topic,
                                                                    std::string_view epoch, const HttpLimits& limits,
                                                                    Plus plus = Plus::blank,
-                                                                   const wire::SenderSettings& of_topic = {});
+                                                                   const wire::SenderSettings& of_topic = {},
+                                                                   Encoding encoding = Encoding::eager);
 
 /// With `atomic=false`, refuses an Idempotency-Key, which stands for a whole request.
 [[nodiscard]] std::expected<Atomic, Failure> parse_atomic(const Request& request, const Inputs& given);

@@ -13,8 +13,13 @@ namespace weir::broker::http {
 
 namespace {
 
-/// Most events are sent with exactly this type, so it is recognized without being parsed.
-constexpr std::string_view kUsualType = "application/json";
+/// Most events are sent with exactly one of these types, so they are recognized without being parsed.
+std::optional<PayloadKind> usual_kind(std::string_view content_type) {
+  if (content_type == "application/json") { return PayloadKind::json; }
+  if (content_type == "text/plain") { return PayloadKind::text; }
+  if (content_type == "application/octet-stream") { return PayloadKind::binary; }
+  return std::nullopt;
+}
 
 std::optional<Format> format_of(std::string_view type) {
   if (values::is_json_lines(type)) { return Format::ndjson; }
@@ -46,11 +51,12 @@ std::optional<std::string_view> type_in(std::string_view content_type) {
 }  // namespace
 
 std::optional<std::string> media_type(std::string_view content_type) {
+  if (usual_kind(content_type)) { return std::string(content_type); }
   return type_in(content_type).transform(to_lower);
 }
 
 PayloadKind payload_kind(std::string_view content_type) {
-  if (content_type == kUsualType) { return PayloadKind::json; }
+  if (const auto kind = usual_kind(content_type)) { return *kind; }
   constexpr std::string_view kText = "text/";
   constexpr std::string_view kJsonSuffix = "+json";
   const std::string_view type = type_in(content_type).value_or("");
@@ -62,7 +68,7 @@ PayloadKind payload_kind(std::string_view content_type) {
 }
 
 BodyKind body_kind(std::string_view content_type) {
-  if (content_type == kUsualType) { return BodyKind::single; }
+  if (usual_kind(content_type)) { return BodyKind::single; }
   const auto type = media_type(content_type);
   if (!type) { return BodyKind::single; }
   if (values::is_json_lines(*type)) { return BodyKind::ndjson; }
@@ -73,7 +79,7 @@ BodyKind body_kind(std::string_view content_type) {
 }
 
 bool is_untyped(std::string_view content_type) {
-  if (content_type == kUsualType) { return false; }
+  if (usual_kind(content_type)) { return false; }
   return trim(content_type).empty() ||
          equal_ignoring_case(type_in(content_type).value_or(""), "application/x-www-form-urlencoded");
 }

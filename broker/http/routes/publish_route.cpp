@@ -56,6 +56,11 @@ WriteContent take_events(PublishRequest& publish) {
   return WriteRequest(std::move(publish.events).value());
 }
 
+boost::asio::awaitable<Written> write_events(ClientSession& session, PublishRequest& publish, WriteOptions options) {
+  if (!publish.event) { return result_of(session, &ClientSession::write, take_events(publish), options); }
+  return result_of(session, &ClientSession::publish, publish.event->view(), std::nullopt, options);
+}
+
 /// ack=none: nobody waits for the outcome.
 Answer publish_unacknowledged(std::shared_ptr<Connection> connection, PublishRequest publish,
                               std::shared_ptr<const NodeStatus> status) {
@@ -91,36 +96,6 @@ std::size_t publish_bytes_max(const Request& request, const std::string& topic, 
   return publish_body_bytes_max(request, thread.limits(), lines);
 }
 
-Answer store_publish(std::shared_ptr<Connection> connection, SharedRequest request, PublishRequest publish,
-                     std::shared_ptr<const NodeStatus> status, Clock::time_point began) {
-  const auto& thread = connection->thread_ptr();
-  if (publish.ids.empty()) { co_return empty_batch_response(publish, *status); }
-  if (publish.atomic == Atomic::no && publish.shape == Shape::batch) {
-    Response response = co_await serve_each(connection, std::move(publish));
-    co_return response;
-  }
-  if (publish.ack == Ack::none) {
-    Response response = co_await publish_unacknowledged(connection, std::move(publish), status);
-    co_return response;
-  }
-  const WriteOptions options = options_of(*thread, *request, publish.timeout_ms, began);
-  const Written outcome =
-      co_await result_of(*connection->session(), &ClientSession::write, take_events(publish), options);
-  if (!outcome) { co_return to_response(outcome.error()); }
-  thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
-  // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.
-  if (status->epoch.empty()) { status = co_await thread->status(); }
-  Response response;
-  if (publish.ids.size() < kLongAnswerEvents) {
-    response = publish_response(publish, *outcome, status->epoch);
-  } else {
-    auto write = [&] { return publish_response(publish, *outcome, status->epoch); };
-    response = co_await offload<Response>(*thread, std::move(write));
-  }
-  add_write_headers(response, *status);
-  co_return response;
-}
-
 Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest request, std::string topic) {
   const auto& thread = connection->thread_ptr();
   if (!thread->credentials().are_complete()) {
@@ -142,7 +117,7 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   }
   std::expected<PublishRequest, Failure> publish;
   if (request->body.size() < kLongTextBytes) {
-    publish = parse_publish(*request, topic, status->epoch, thread->limits(), *plus, settings);
+    publish = parse_publish(*request, topic, status->epoch, thread->limits(), *plus, settings, Encoding::lazy);
   } else {
     auto parse = [&, limits = limits_for_later(*thread)] {
       return parse_publish(*request, topic, status->epoch, *limits, *plus, settings);
@@ -151,8 +126,29 @@ Answer publish_route(std::shared_ptr<Connection> connection, SharedRequest reque
   }
   if (!publish) { co_return to_response(publish.error()); }
   const bool wants_200 = publish->wants_200;
-  Response response =
-      co_await store_publish(std::move(connection), std::move(request), *std::move(publish), std::move(status), began);
+  Response response;
+  if (publish->ids.empty()) {
+    response = empty_batch_response(*publish, *status);
+  } else if (publish->atomic == Atomic::no && publish->shape == Shape::batch) {
+    response = co_await serve_each(connection, *std::move(publish));
+  } else if (publish->ack == Ack::none) {
+    response = co_await publish_unacknowledged(connection, *std::move(publish), status);
+  } else {
+    // The usual case has no coroutine of its own.
+    const WriteOptions options = options_of(*thread, *request, publish->timeout_ms, began);
+    const Written outcome = co_await write_events(*connection->session(), *publish, options);
+    if (!outcome) { co_return to_response(outcome.error()); }
+    thread->metrics().publish_took(std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - began));
+    // The first publish to a new node may have waited for the cluster to be founded, so read the epoch afterwards.
+    if (status->epoch.empty()) { status = co_await thread->status(); }
+    auto respond = [&] { return publish_response(*publish, *outcome, status->epoch); };
+    if (publish->ids.size() < kLongAnswerEvents) {
+      response = respond();
+    } else {
+      response = co_await offload<Response>(*thread, std::move(respond));
+    }
+    add_write_headers(response, *status);
+  }
   if (wants_200 && (response.status == 201 || response.status == 202)) { response.status = 200; }
   co_return response;
 }

@@ -11,7 +11,7 @@
 #include "broker/service/access/self_publish.hpp"
 #include "broker/service/session/authentication.hpp"
 #include "broker/service/session/client_session.hpp"
-#include "broker/service/write/event_merger.hpp"
+#include "broker/service/write/event_bundler.hpp"
 #include "values/rate.hpp"
 
 namespace weir::broker {

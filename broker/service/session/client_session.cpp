@@ -16,7 +16,7 @@
 #include "broker/service/access/self_publish.hpp"
 #include "broker/service/quota/fair_refusal.hpp"
 #include "broker/service/session/authentication.hpp"
-#include "broker/service/write/event_merger.hpp"
+#include "broker/service/write/event_bundler.hpp"
 
 namespace weir::broker {
 
@@ -38,6 +38,12 @@ struct ClearContainer {
 std::size_t quota_bytes(const WriteRequest& request) {
   const auto* events = std::get_if<wire::PublishView>(&request);
   return std::max(events == nullptr ? 0 : events->bytes().size(), kWriteBytesMin);
+}
+
+/// The event, if the request is nothing but one.
+std::optional<wire::EventView> lone_event(const wire::PublishView* request) {
+  if (request == nullptr || request->event_count() != 1 || !request->has_only_single_events()) { return std::nullopt; }
+  return request->event(0);
 }
 
 /// Which table is full if the cluster has no capacity for this write. The Kafka port reports its groups and
@@ -140,7 +146,7 @@ void ClientSession::write(WriteContent content, WriteOptions options, Done done)
 
 void ClientSession::publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options,
                             Done done) {
-  if (expected || has_own_source(caller()) || !merges(event)) {
+  if (expected || has_own_source(caller()) || must_defer() || !EventBundler::suits(event, options)) {
     wire::PublishBuilder builder;
     builder.add(event);
     if (expected) { builder.expect(destination(event), *expected); }
@@ -154,8 +160,8 @@ void ClientSession::publish(const wire::EventView& event, std::optional<Offset> 
     fail(std::move(admitted.error()), std::move(done));
     return;
   }
-  const std::size_t bytes = std::max(unencoded_bytes(event), kWriteBytesMin);
-  merger_->publish(event, options, holding_quota(bytes, Limit::ids, std::move(done)));
+  const std::size_t bytes = fair_.has_reserved() ? 0 : std::max(unencoded_bytes(event), kWriteBytesMin);
+  thread_->lane().publish(sender(), event, options, holding_quota(bytes, Limit::ids, std::move(done)));
 }
 
 void ClientSession::write_unacknowledged(WriteRequest request, WriteOptions options) {
@@ -165,17 +171,6 @@ void ClientSession::write_unacknowledged(WriteRequest request, WriteOptions opti
 
 void ClientSession::write_for_claim(wire::GroupChange change, WriteOptions options, PublishLane::Done done) {
   thread_->lane().write(origin_.number, std::move(change), options, std::move(done));
-}
-
-bool ClientSession::merges(const wire::EventView& event) {
-  if (!merger_ && in_flight_ >= EventMerger::kInFlightMin) {
-    auto to_lane = [thread = thread_, connection = origin_.number](WriteRequest request, WriteOptions options,
-                                                                   PublishLane::Done done) {
-      thread->lane().write(connection, std::move(request), options, std::move(done));
-    };
-    merger_ = std::make_shared<EventMerger>(thread_->executor(), std::move(to_lane));
-  }
-  return merger_ && !must_defer() && merger_->wants(event, in_flight_);
 }
 
 /// A node that has just started may not know all tokens and revocations yet, so their absence is no permission.
@@ -238,7 +233,7 @@ Decision ClientSession::admit(WriteRequest& request) {
 Decision ClientSession::admit(const wire::EventView& event) {
   if (!visitor_.is_admitted()) { return std::unexpected(visitor_.refusal()); }
   if (auto allowed = authorize(caller(), wire::Verb::publish, destination(event)); !allowed) { return allowed; }
-  if (auto admitted = fair_.admit_write(); !admitted) { return admitted; }
+  if (auto admitted = fair_.has_reserved() ? Decision{} : fair_.admit_write(); !admitted) { return admitted; }
   const std::size_t bytes = unencoded_bytes(event);
   if (auto paid = pay_rate(RateLimiter::Cost{.events = 1, .bytes = bytes}); !paid) { return paid; }
   return pay(bytes);
@@ -255,8 +250,8 @@ void ClientSession::submit(WriteRequest request, WriteOptions options, Done done
   if (events != nullptr && events->has_producers()) {
     if (!pipeline_) { pipeline_ = std::make_shared<Pipeline>(); }
     thread_->lane().write(origin_.number, std::move(request), options, std::move(counted), pipeline_);
-  } else if (merger_) {
-    merger_->write(std::move(request), options, std::move(counted));
+  } else if (const auto event = lone_event(events); event && EventBundler::suits(*event, options)) {
+    thread_->lane().publish(sender(), *event, options, std::move(counted));
   } else {
     thread_->lane().write(origin_.number, std::move(request), options, std::move(counted));
   }

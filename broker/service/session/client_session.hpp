@@ -23,8 +23,6 @@
 
 namespace weir::broker {
 
-class EventMerger;
-
 class ClientSession : public std::enable_shared_from_this<ClientSession> {
  public:
   using Done = std::move_only_function<void(Written)>;
@@ -60,7 +58,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   /// in the order of the calls; record batches do so even while the leader changes. `done` runs later, and need not
   /// keep this object alive.
   void write(WriteContent content, WriteOptions options, Done done);
-  /// The same for one valid event, which is copied. If the client pipelines many, they share requests. `expected`: the
+  /// The same for one valid event, which is copied. That costs less than a request of its own. `expected`: the
   /// topic's next offset, if that matters.
   void publish(const wire::EventView& event, std::optional<Offset> expected, WriteOptions options, Done done);
   /// Like write(), for a caller that does not wait for the outcome: the write holds its quota beyond release().
@@ -136,7 +134,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   [[nodiscard]] SteadyClock::duration next_pause(SteadyClock::time_point began);
   [[nodiscard]] Throttle& throttle() { return thread_->server().throttle; }
   [[nodiscard]] bool must_defer() const;
-  [[nodiscard]] bool merges(const wire::EventView& event);
+  [[nodiscard]] PublishLane::Sender sender() const { return {.connection = origin_.number, .in_flight = in_flight_}; }
   /// Takes the quota of a write, and returns what gives it back before it calls `done`. `table`: the limit that is
   /// reported if the cluster has no capacity for the write.
   [[nodiscard]] PublishLane::Done holding_quota(std::size_t bytes, std::optional<Limit> table, Done done);
@@ -170,8 +168,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::size_t in_flight_ = 0;
   WriteWindow window_;  ///< counts those that took quota of their own
   std::vector<Deferred> deferred_;
-  std::shared_ptr<EventMerger> merger_;  ///< null until the client pipelines many events; then all writes pass it
-  SharedPipeline pipeline_;              ///< of Kafka's record batches; null until there is one
+  SharedPipeline pipeline_;  ///< of Kafka's record batches; null until there is one
 };
 
 }  // namespace weir::broker

@@ -1,6 +1,7 @@
 #include "broker/service/write/framing_queue.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -66,15 +67,19 @@ std::optional<LaneWrite> FramingQueue::pop_ready(Clock::time_point now) {
 
 std::vector<LaneWrite::Done> FramingQueue::drop_late(Clock::time_point now) {
   std::vector<LaneWrite::Done> late;
+  const auto drop = [&late](LaneWrite& write) {
+    if (write.bundled.empty()) { late.push_back(std::move(write.done)); }
+    std::ranges::move(write.bundled, std::back_inserter(late));
+  };
   // Those that have started keep their places, by which their jobs find them.
   for (Queued& each : started_) {
-    if (each.deadline <= now && !std::exchange(each.is_dropped, true)) { late.push_back(std::move(each.write.done)); }
+    if (each.deadline <= now && !std::exchange(each.is_dropped, true)) { drop(each.write); }
   }
   const auto is_late = [now](const Queued& each) { return each.deadline <= now; };
   for (const std::uint64_t connection : std::exchange(turns_, {})) {
     Connection& sender = connections_.at(connection);
     for (Queued& each : sender.waiting) {
-      if (is_late(each)) { late.push_back(std::move(each.write.done)); }
+      if (is_late(each)) { drop(each.write); }
     }
     sender.write_count -= sender.waiting.remove_if(is_late);
     if (!sender.waiting.empty()) { turns_.push_back(connection); }

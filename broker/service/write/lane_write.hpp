@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <vector>
 
 #include "broker/core/ports/write_job.hpp"
 #include "wire/outcome.hpp"
@@ -23,6 +24,7 @@ struct LaneWrite {
   WriteOptions options;
   Done done;
   SharedPipeline pipeline;
+  std::vector<Done> bundled = {};  ///< of a bundle, in place of `done`: one for each event
 };
 
 }  // namespace weir::broker

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Single events that a WebSocket pipelines share requests (docs/design/publishing.md#merging-single-events). Clients
+"""Single events that a WebSocket pipelines share bundles (docs/design/publishing.md#merging-single-events). Clients
 cannot tell: each event gets its own response, and the log has them in the order in which they were sent."""
 
 import random
