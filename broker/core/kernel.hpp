@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 
 #include "broker/core/applying/agreement.hpp"
 #include "broker/core/history/checkpoints/backup_source.hpp"
@@ -13,20 +12,13 @@
 #include "broker/core/reading/envelope_cache.hpp"
 #include "broker/core/reading/listings.hpp"
 #include "broker/core/reading/reads.hpp"
+#include "broker/core/tasks/loop.hpp"
 #include "broker/core/tasks/task_list.hpp"
 #include "broker/core/writing/writes.hpp"
 
 namespace weir::broker {
 
 struct Kernel {
-  /// The node's event loop.
-  struct Loop {
-    /// Carries out what was just proposed or asked of Raft.
-    std::function<void()> settle;
-    /// The same in a later turn, so that the writes that arrive until then share an entry.
-    std::function<void()> settle_soon;
-  };
-
   // --- the world
   Disk& disk;
   PeerNetwork& network;
@@ -58,7 +50,7 @@ struct Kernel {
   Listings& listings;
   Writes& writes;
   OwnWrite write;
-  Loop loop;
+  Loop& loop;
 
   /// Log time.
   [[nodiscard]] std::uint64_t now_ms() const { return log_time.now(state.time_ms(), clock); }

@@ -16,7 +16,7 @@ Node::Node(NodeConfig config, storage::Identity identity, raft::Recovered recove
            Clock& clock, Founding founding, NodeEvents events, const FeatureList& features)
     : clock_(clock),
       disk_(disk),
-      unsettled_hook_(events.unsettled),
+      loop_([this] { settle_all(); }, events.unsettled),
       parts_(std::make_unique<Parts>(*this, std::move(config), std::move(identity), std::move(recovered), disk, network,
                                      clock, std::move(founding), std::move(events), features)) {}
 
@@ -98,6 +98,13 @@ void Node::peer_down(raft::NodeId peer) {
 
 void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage message) {
   if (parts_->life.has_failed()) { return; }
+  loop_.handle([&] {
+    dispatch(peer, life, message);
+    loop_.request_settle();
+  });
+}
+
+void Node::dispatch(raft::NodeId peer, const PeerLife& life, wire::PeerMessage& message) {
   if (auto* raft_message = std::get_if<raft::Message>(&message)) {
     receive(peer, life, std::move(*raft_message));
   } else if (const auto* founding = std::get_if<wire::FirstConfig>(&message)) {
@@ -105,7 +112,7 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
   } else if (const auto* forward = std::get_if<wire::Forward>(&message)) {
     // Its replies to heartbeats may wait behind many of these.
     if (parts_->replica.leads()) { peer_is_sending(peer, wire::FrameType::forward); }
-    if (parts_->writes.receive(peer, *forward)) { settle_soon(); }
+    if (parts_->writes.receive(peer, *forward)) { loop_.request_turn(); }
   } else if (auto* reply = std::get_if<wire::ForwardReply>(&message)) {
     parts_->writes.receive(peer, std::move(*reply));
   } else if (const auto* backlog = std::get_if<wire::BacklogReport>(&message)) {
@@ -119,7 +126,6 @@ void Node::peer_message(raft::NodeId peer, PeerLife life, wire::PeerMessage mess
     parts_->packing.receive(peer, message);
     for (const auto& feature : parts_->features) { feature->receive(peer, message); }
   }
-  settle_all();
 }
 
 void Node::peer_is_sending(raft::NodeId peer, wire::FrameType type) {
@@ -168,7 +174,7 @@ void Node::receive(raft::NodeId peer, const PeerLife& life, raft::Message messag
 
 void Node::write(WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done, TraceId trace) {
   for (const auto& feature : parts_->features) { feature->intercept(request, timeout_ms, done); }
-  if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { settle_soon(); }
+  if (parts_->writes.write(std::move(request), timeout_ms, std::move(done), trace)) { loop_.request_turn(); }
 }
 
 void Node::write_bundle(wire::PublishView events, std::uint32_t timeout_ms, EventDone done) {
@@ -199,8 +205,10 @@ bool Node::has_partitions(const std::string& topic) const {
 }
 
 void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
-  parts_->chores.removals.plan(std::move(query), timeout_ms, std::move(done));
-  settle_all();
+  loop_.handle([&] {
+    parts_->chores.removals.plan(std::move(query), timeout_ms, std::move(done));
+    loop_.request_settle();
+  });
 }
 
 Backpressure Node::backpressure() const {
@@ -243,8 +251,10 @@ void Node::barrier(std::uint32_t timeout_ms, std::move_only_function<void(bool)>
                           raft.configuration_index() <= raft.commit_index();
     if (is_alone && parts_->state.applied_index() >= raft.commit_index()) { return done(true); }
   }
-  parts_->reads.barrier(clock_.deadline_us(timeout_ms), std::move(done));
-  settle_all();
+  loop_.handle([&] {
+    parts_->reads.barrier(clock_.deadline_us(timeout_ms), std::move(done));
+    loop_.request_settle();
+  });
 }
 
 // --- history

@@ -22,6 +22,7 @@
 #include "broker/core/ports/status.hpp"
 #include "broker/core/ports/write_job.hpp"
 #include "broker/core/reading/removal.hpp"
+#include "broker/core/tasks/loop.hpp"
 #include "raft/raft.hpp"
 #include "storage/log_store.hpp"
 #include "wire/outcome.hpp"
@@ -165,15 +166,15 @@ class Node {
   };
 
   [[nodiscard]] Feature& find_feature(const std::type_info& type) const;
+  void dispatch(raft::NodeId peer, const PeerLife& life, wire::PeerMessage& message);
   void receive(raft::NodeId peer, const PeerLife& life, raft::Message message);
   void receive(raft::NodeId peer, const PeerLife& life, const wire::MemberCheck& check);
 
   // --- the loop
   /// Performs all duties until none is left: Raft's outputs, then a new entry if writes are waiting.
   void settle_all();
-  void settle_replica();
-  /// Settles in a later turn, so that clients whose requests are ready by then share the work.
-  void settle_soon();
+  void carry_out(raft::Output& output);
+  void resume_apply_later();
   void tend_space();
   void tick_drain();
   [[nodiscard]] MemberStatus member_status(const wire::Member& member) const;
@@ -198,12 +199,9 @@ class Node {
 
   const Clock& clock_;
   const Disk& disk_;
-  std::function<void()> unsettled_hook_;  ///< NodeEvents::unsettled
+  Loop loop_;
   std::uint64_t ticks_ = 0;
-  bool settling_ = false;
-  bool unsettled_ = false;      ///< settle_all() was called from within itself, so it must run again
-  bool settle_is_due_ = false;  ///< NodeEvents::unsettled was called, and settle() has not run yet
-  bool catching_up_ = false;    ///< the barrier for NodeStatus::caught_up has been requested
+  bool catching_up_ = false;  ///< the barrier for NodeStatus::caught_up has been requested
   std::uint64_t leader_heard_us_ = 0;
   std::optional<Drain> drain_;
   Counters counters_;  ///< those that no part keeps

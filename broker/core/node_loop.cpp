@@ -1,4 +1,5 @@
-// The loop of a node: what it does on each tick, with Raft's outputs, and after entries are applied.
+// The loop of a node, from top to bottom: a tick and a turn, the settle that follows an input, and what parts report
+// during it. Only Loop::handle calls settle_all().
 #include <algorithm>
 #include <utility>
 
@@ -23,74 +24,57 @@ void Node::tick(TickKind kind) {
   if (const auto& observer = parts_->life.observer()) { observer->tick(); }
   if (parts_->life.has_failed()) { return; }
   parts_->tasks.tick(ticks_);
-  parts_->reads.set_staleness(staleness());
-  settle_all();
+  loop_.handle([this] {
+    parts_->reads.set_staleness(staleness());
+    loop_.request_settle();
+  });
   if (!parts_->replica.has_begun()) { parts_->reads.settle_barriers(); }
   tick_drain();
 }
 
-/// Hands leadership over once when the disk fills up, and again only if the others are known to have room. Otherwise
-/// leadership would go round in a circle if all disks are full.
-void Node::tend_space() {
-  FollowerRoom& followers = parts_->writes.follower_room();
-  followers.tend();
-  const storage::DiskSpace space = parts_->writes.room();
-  const bool has_room = space == storage::DiskSpace::enough;
-  const bool has_changed = parts_->writes.saw_room(space);
-  if (has_changed) {
-    parts_->trimming.free_space_anew();
-    parts_->life.notice(has_room ? "there is room on the disk again: events are taken"
-                                 : "the disk has no room for more events: they are refused until there is");
-  }
-  if (has_room || !parts_->replica.leads()) { return; }
-  const auto successor = followers.take_successor();
-  if (successor || has_changed) {
-    parts_->replica.transfer_leadership(successor.value_or(raft::kNobody));
-    settle_all();
-  }
+/// A turn: the next share of apply, the writes that have gathered, and one step of other long work.
+void Node::settle() {
+  loop_.begin_turn();
+  loop_.handle([this] {
+    if (parts_->applier.is_cut_short()) { parts_->applier.go_on(); }
+  });
+  loop_.handle([this] { loop_.request_settle(); });
+  parts_->turns.go_on();
 }
 
 void Node::settle_all() {
-  if (settling_) {
-    unsettled_ = true;
-    return;
-  }
-  if (!parts_->replica.has_begun() || parts_->life.has_failed()) { return; }
-  settling_ = true;
-  parts_->packing.report_lack();
-  do {
-    unsettled_ = false;
+  const auto takes_part = [this] { return parts_->replica.has_begun() && !parts_->life.has_failed(); };
+  if (takes_part()) { parts_->packing.report_lack(); }
+  while (loop_.take_request() && takes_part()) {
     parts_->reads.ask();
-    do { settle_replica(); } while (parts_->levels.raise() || parts_->writes.flush() || parts_->reads.ask());
-    // A client that is answered may call again at once.
+    // Each of the three may give Raft more to do: a new feature level, an entry of waiting writes, a barrier.
+    do {
+      while (auto output = parts_->replica.next_output()) { carry_out(*output); }
+    } while (parts_->levels.raise() || parts_->writes.flush() || parts_->reads.ask());
     parts_->reads.settle_barriers();
-  } while (unsettled_ && !parts_->life.has_failed());
-  settling_ = false;
+  }
+  resume_apply_later();
 }
 
-/// Carries out what Raft asks for, in the order that Raft requires. next_output() has already written to disk and sent
-/// messages; the rest follows here.
-void Node::settle_replica() {
-  while (auto output = parts_->replica.next_output()) {
-    for (const auto& event : output->events) { happened(event); }
-    if (output->commit_to) { parts_->applier.commit_to(*output->commit_to); }
-    parts_->replica.serve_followers(*output);
-    for (const auto& confirmed : output->read_states) {
-      if (!parts_->chores.readiness.take(confirmed)) { parts_->reads.confirmed(confirmed); }
-    }
+/// In the order that Raft requires. next_output() has already written to disk and sent messages; the rest follows here.
+void Node::carry_out(raft::Output& output) {
+  for (const auto& event : output.events) { happened(event); }
+  if (output.commit_to) {
+    parts_->applier.commit_to(*output.commit_to);
+    resume_apply_later();
+  }
+  parts_->replica.serve_followers(output);
+  for (const auto& confirmed : output.read_states) {
+    if (!parts_->chores.readiness.take(confirmed)) { parts_->reads.confirmed(confirmed); }
   }
 }
 
-void Node::settle_soon() {
-  if (!std::exchange(settle_is_due_, true)) { unsettled_hook_(); }
+/// Apply stops at the limit of a turn, so that heartbeats and votes get theirs.
+void Node::resume_apply_later() {
+  if (parts_->applier.is_cut_short()) { loop_.request_turn(); }
 }
 
-void Node::settle() {
-  settle_is_due_ = false;
-  if (parts_->replica.has_begun() && parts_->applier.is_cut_short()) { parts_->applier.go_on(); }
-  settle_all();
-  parts_->turns.go_on();
-}
+// --- reports from the parts
 
 void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   parts_->members.begin(std::move(config));
@@ -106,7 +90,7 @@ void Node::joined(wire::ConfigEntry config, raft::Recovered recovered) {
   if (parts_->life.phase() != Phase::draining) { parts_->changes.take_part(); }
   members_changed();
   parts_->trimming.trim();
-  settle_all();
+  loop_.request_settle();
 }
 
 void Node::restored() {
@@ -165,7 +149,7 @@ void Node::catch_up() {
   parts_->reads.barrier(UINT64_MAX, [this](bool all_applied) {
     if (all_applied) { parts_->chores.readiness.caught_up(); }
   });
-  settle_all();
+  loop_.request_settle();
 }
 
 void Node::applied(const DecodedEntry& entry, Applied& applied) {
@@ -213,8 +197,7 @@ void Node::run_applied() {
   parts_->reads.settled();
   for (const auto& feature : parts_->features) { feature->run_applied(); }
   parts_->changes.answer();
-  settle_all();
-  if (parts_->applier.is_cut_short()) { settle_soon(); }
+  loop_.request_settle();
 }
 
 /// Raft has adopted the configuration in this entry, and the node follows.
@@ -242,17 +225,51 @@ void Node::members_changed() {
 }
 
 /// A snapshot was installed. All parts see a jump forward, as if everything in between had been applied at once.
+/// Readers are woken only when the entries behind the snapshot have had their effects.
 void Node::skipped(raft::Index reached, raft::Entry config) {
-  restored();
-  parts_->fetching.log.installed();
-  parts_->fetching.keys.installed();
-  parts_->writes.skipped(reached);
-  parts_->reads.forget_topics();
-  parts_->changes.skipped(reached);
-  parts_->tasks.installed();
-  parts_->applier.resume(std::move(config));
-  parts_->reads.wake_all();
-  run_applied();
+  loop_.handle([&] {
+    restored();
+    parts_->fetching.log.installed();
+    parts_->fetching.keys.installed();
+    parts_->writes.skipped(reached);
+    parts_->reads.forget_topics();
+    parts_->changes.skipped(reached);
+    parts_->tasks.installed();
+    parts_->applier.resume(std::move(config));
+  });
+  loop_.handle([this] {
+    parts_->reads.wake_all();
+    run_applied();
+  });
+}
+
+/// Runs right after this node has failed.
+void Node::stopped(const std::string& why) {
+  if (parts_->replica.has_begun()) { parts_->replica.halt(); }
+  parts_->tasks.stop("this node stopped: " + why);
+}
+
+// --- a leader hands over
+
+/// Hands leadership over once when the disk fills up, and again only if the others are known to have room. Otherwise
+/// leadership would go round in a circle if all disks are full.
+void Node::tend_space() {
+  FollowerRoom& followers = parts_->writes.follower_room();
+  followers.tend();
+  const storage::DiskSpace space = parts_->writes.room();
+  const bool has_room = space == storage::DiskSpace::enough;
+  const bool has_changed = parts_->writes.saw_room(space);
+  if (has_changed) {
+    parts_->trimming.free_space_anew();
+    parts_->life.notice(has_room ? "there is room on the disk again: events are taken"
+                                 : "the disk has no room for more events: they are refused until there is");
+  }
+  if (has_room || !parts_->replica.leads()) { return; }
+  const auto successor = followers.take_successor();
+  if (successor || has_changed) {
+    parts_->replica.transfer_leadership(successor.value_or(raft::kNobody));
+    loop_.request_settle();
+  }
 }
 
 void Node::drain(std::uint32_t timeout_ms, std::move_only_function<void()> done) {
@@ -269,8 +286,10 @@ void Node::tick_drain() {
   const bool alone = !parts_->replica.has_begun() || parts_->replica.raft().configuration().voters.size() == 1;
   if (parts_->writes.pending() == 0 && !alone && !drain_->handed_over) {
     drain_->handed_over = true;
-    parts_->replica.transfer_leadership();
-    settle_all();
+    loop_.handle([this] {
+      parts_->replica.transfer_leadership();
+      loop_.request_settle();
+    });
   }
   const bool finished = parts_->writes.pending() == 0 && (alone || !parts_->replica.leads());
   if (finished || parts_->life.has_failed() || clock_.steady_us() >= drain_->deadline_us) {
@@ -278,12 +297,6 @@ void Node::tick_drain() {
     drain_.reset();
     done();
   }
-}
-
-/// Runs right after this node has failed.
-void Node::stopped(const std::string& why) {
-  if (parts_->replica.has_begun()) { parts_->replica.halt(); }
-  parts_->tasks.stop("this node stopped: " + why);
 }
 
 }  // namespace weir::broker

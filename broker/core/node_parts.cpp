@@ -14,26 +14,28 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       life(std::move(events), [&node](const std::string& why) { node.stopped(why); }),
       members(self),
       log_time(clock.jump_hold_ms()),
-      turns([&node] { node.settle_soon(); }, self.config().looks_per_turn),
+      turns([&node] { node.loop_.request_turn(); }, self.config().looks_per_turn),
       replica({.heartbeat_ms = self.config().heartbeat_ms,
                .disk_stall_timeout_ms = self.config().disk_stall_timeout_ms,
                .snapshot_piece_bytes = self.config().snapshot_piece_bytes},
-              disk, network, clock, log_time, life, replica_hooks(node)),
-      applier(state, self.config().entry_cache_bytes, self.config().looks_per_turn, replica, disk, life,
+              disk, network, clock, log_time, life, node.loop_, replica_hooks()),
+      applier(state, self.config().entry_cache_bytes, self.config().looks_per_turn, replica, disk, life, node.loop_,
               applier_hooks(node)),
       checkpoints(disk, self.config().checkpoints, life, checkpoint_hooks(node)),
       roster(self, members, replica, state, network, clock, life),
       formation(self, members, roster, replica, network, clock, life,
                 {.create_cluster = std::move(founding),
-                 .founded = [&node](const wire::ConfigEntry& latest,
-                                    raft::Recovered founded) { node.joined(latest, std::move(founded)); }}),
+                 .founded = node.loop_.handler([&node](const wire::ConfigEntry& latest, raft::Recovered founded) {
+                   node.joined(latest, std::move(founded));
+                 })}),
       levels(self, members, roster, replica, state, log_time, clock, life),
       changes(self, members, roster, levels, replica, state, clock, life),
       agreement(self, members, roster, replica, applier, state, log_time, clock, life),
       trimming(self, state, checkpoints, replica, disk, clock, life),
       recovery(self, members, state, agreement, levels, applier, checkpoints, disk, life, std::move(log),
-               {.started = [&node](wire::ConfigEntry latest,
-                                   raft::Recovered read) { node.joined(std::move(latest), std::move(read)); },
+               {.started = node.loop_.handler([&node](wire::ConfigEntry latest, raft::Recovered read) {
+                  node.joined(std::move(latest), std::move(read));
+                }),
                 .skipped = [&node](raft::Index reached,
                                    raft::Entry in_force) { node.skipped(reached, std::move(in_force)); }}),
       packing(for_packs(disk, network, clock)),
@@ -46,7 +48,7 @@ Node::Parts::Parts(Node& node, NodeConfig config, storage::Identity identity, ra
       chores(*this, network, clock),
       backup(self, members, state, replica, agreement.digest(), disk, life),
       kernel(for_features(node, disk, network, clock)),
-      tasks([this] { return stage(); }) {
+      tasks(node.loop_, [this] { return stage(); }) {
   log_time.watch(clock);  // it is believed as it is now
   for (const auto make : feature_list) { features.push_back(make(kernel)); }
   list_tasks(node, clock);
@@ -148,7 +150,7 @@ Kernel Node::Parts::for_features(Node& node, Disk& disk, PeerNetwork& network, c
       .listings = fetching.listings,
       .writes = writes,
       .write = write,
-      .loop = {.settle = [&node] { node.settle_all(); }, .settle_soon = [&node] { node.settle_soon(); }}};
+      .loop = node.loop_};
 }
 
 void Node::Parts::serve(WriteJob job) {
@@ -156,9 +158,8 @@ void Node::Parts::serve(WriteJob job) {
   WEIR_CHECK(is_served);
 }
 
-Replica::Hooks Node::Parts::replica_hooks(Node& node) {
+Replica::Hooks Node::Parts::replica_hooks() {
   return {
-      .woken = [&node] { node.settle_all(); },
       .may_send = [this](const raft::Message& message) { return may_send(roster.table(), roster.local(), message); },
       .stamp = [this](raft::Message& message) { agreement.stamp(message); },
       .before_install = [this](std::move_only_function<void()> install) { checkpoints.when_idle(std::move(install)); },
@@ -178,7 +179,7 @@ Applier::Hooks Node::Parts::applier_hooks(Node& node) {
               [this, &node] {
                 // The other members can apply new entries in the meantime.
                 replica.transfer_leadership();
-                node.settle_all();
+                node.loop_.request_settle();
               },
           .pack_trouble = [this](const PackError& failure) { packing.trouble(Blocks::node)(failure); }};
 }
@@ -190,11 +191,10 @@ Checkpoints::Hooks Node::Parts::checkpoint_hooks(Node& node) {
                 trimming.trim();
               },
           .ids_bytes = [this] { return state.ids().index().memory_bytes(); },
-          .ids_moved =
-              [this](storage::IdRuns runs) {
-                state.take_id_runs(std::move(runs));
-                applier.go_on();
-              },
+          .ids_moved = node.loop_.handler([this](storage::IdRuns runs) {
+            state.take_id_runs(std::move(runs));
+            applier.go_on();
+          }),
           .in_turns = [this](Turns::Step step) { turns.begin(std::move(step)); }};
 }
 

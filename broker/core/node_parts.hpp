@@ -108,7 +108,7 @@ struct Node::Parts {
   // The rows of `tasks` (node_tasks.cpp).
   void list_tasks(Node& node, const Clock& clock);
   void list_log_tasks(TaskList::Rows rows);
-  void list_member_tasks(TaskList::Rows rows, Node& node);
+  void list_member_tasks(TaskList::Rows rows, Loop& loop);
   void list_storage_tasks(TaskList::Rows rows, Node& node);
   void list_expiry_tasks(TaskList::Rows rows, const Clock& clock);
 
@@ -117,7 +117,7 @@ struct Node::Parts {
   [[nodiscard]] Kernel for_features(Node& node, Disk& disk, PeerNetwork& network, const Clock& clock);
   /// Gives the job to the feature that serves it.
   void serve(WriteJob job);
-  [[nodiscard]] Replica::Hooks replica_hooks(Node& node);
+  [[nodiscard]] Replica::Hooks replica_hooks();
   [[nodiscard]] Applier::Hooks applier_hooks(Node& node);
   [[nodiscard]] Checkpoints::Hooks checkpoint_hooks(Node& node);
 };

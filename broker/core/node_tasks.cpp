@@ -13,7 +13,7 @@ namespace weir::broker {
 void Node::Parts::list_tasks(Node& node, const Clock& clock) {
   tasks.in(Section::clocks).add([this, &clock] { watch_clock(log_time, clock, life); }, kEveryTick, DependsOn::nothing);
   list_log_tasks(tasks.in(Section::log));
-  list_member_tasks(tasks.in(Section::members), node);
+  list_member_tasks(tasks.in(Section::members), node.loop_);
   list_storage_tasks(tasks.in(Section::storage), node);
   list_expiry_tasks(tasks.in(Section::expiry), clock);
   tasks.in(Section::writers).add(writes, kEvery50Ms, DependsOn::nothing);
@@ -42,9 +42,9 @@ void Node::Parts::list_log_tasks(TaskList::Rows rows) {
   rows.add(go_on_cutting, kEveryTick, DependsOn::role);
 }
 
-void Node::Parts::list_member_tasks(TaskList::Rows rows, Node& node) {
-  const auto hand_over = [this, &node] {
-    if (changes.hand_over()) { node.settle_all(); }
+void Node::Parts::list_member_tasks(TaskList::Rows rows, Loop& loop) {
+  const auto hand_over = [this, &loop] {
+    if (changes.hand_over()) { loop.request_settle(); }
   };
   rows.add(replica, kEveryTick, DependsOn::log);
   rows.add([this] { formation.help_again(); }, kEvery200Ms, DependsOn::log);

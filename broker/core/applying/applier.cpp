@@ -20,7 +20,7 @@ constexpr std::size_t kCacheSharePerPrefetch = 8;
 }  // namespace
 
 Applier::Applier(LocalState& state, std::size_t cache_bytes, std::size_t looks, const Replica& replica, Disk& disk,
-                 Life& life, Hooks hooks)
+                 Life& life, Loop& loop, Hooks hooks)
     : state_(state),
       cache_(cache_bytes),
       prefetch_bytes_(std::clamp<std::size_t>(cache_bytes / kCacheSharePerPrefetch, 1, kRefillBytes)),
@@ -28,6 +28,7 @@ Applier::Applier(LocalState& state, std::size_t cache_bytes, std::size_t looks, 
       replica_(replica),
       disk_(disk),
       life_(life),
+      loop_(loop),
       hooks_(std::move(hooks)) {}
 
 void Applier::commit_to(raft::Index index) {
@@ -54,8 +55,6 @@ void Applier::resume(raft::Entry config) {
 }
 
 void Applier::pump() {
-  if (pumping_) { return; }
-  pumping_ = true;
   is_cut_short_ = false;
   std::size_t cost = 0;
   while (!failed_ && !paused_ && reads_ == 0 && !is_cut_short_ && (applying_ || state_.applied_index() < target_)) {
@@ -70,7 +69,6 @@ void Applier::pump() {
     go_on_applying();
     is_cut_short_ = applying_ || cost >= kTurnCost;
   }
-  pumping_ = false;
   if ((cost > 0 || is_cut_short_) && !failed_) { hooks_.settled(); }
 }
 
@@ -91,8 +89,8 @@ bool Applier::refill() {
 void Applier::read(raft::Index first, raft::Index last, std::size_t bytes_max, Found found) {
   ++reads_;
   disk_.read(first, last, bytes_max,
-             scope().guard([this, first, found = std::move(found)](
-                               std::expected<std::vector<raft::Entry>, storage::Error> read) mutable {
+             completion([this, first, found = std::move(found)](
+                            std::expected<std::vector<raft::Entry>, storage::Error> read) mutable {
                --reads_;
                if (!read && read.error().code == storage::Errc::gone && first < state_.first_needed()) {
                  pump();  // the entry has moved into a pack meanwhile
@@ -176,7 +174,7 @@ bool Applier::look_up(const DecodedEntryPtr& entry) {
 void Applier::ask_runs(std::vector<storage::IdKey> keys) {
   ++reads_;
   disk_.find_ids(runs_, std::move(keys),
-                 scope().guard([this](std::expected<std::vector<storage::KeyedPlace>, storage::Error> found) {
+                 completion([this](std::expected<std::vector<storage::KeyedPlace>, storage::Error> found) {
                    --reads_;
                    if (!found && !storage::has_damaged(runs_)) {
                      fail(found.error());
@@ -194,7 +192,7 @@ void Applier::ask_packs() {
   in_lane(
       disk_, Lane::lookups,
       [shelf = next_.shelf, search = next_.packs, bytes_max = prefetch_bytes_] { return search->next(bytes_max); },
-      scope().guard([this](PackResult<PackedIds> found) {
+      completion([this](PackResult<PackedIds> found) {
         --reads_;
         if (found) {
           next_.prefetch->add_rows(*std::move(found));

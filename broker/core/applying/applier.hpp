@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/consensus/life.hpp"
@@ -20,6 +21,7 @@
 #include "broker/core/ports/status.hpp"
 #include "broker/core/state/entries/decoded_entry.hpp"
 #include "broker/core/state/query/id_prefetch.hpp"
+#include "broker/core/tasks/loop.hpp"
 #include "broker/core/tasks/task.hpp"
 
 namespace weir::broker {
@@ -42,7 +44,7 @@ class Applier : public Task {
 
   /// `cache_bytes`: the limit of cache(). `looks`: NodeConfig::looks_per_turn.
   Applier(LocalState& state, std::size_t cache_bytes, std::size_t looks, const Replica& replica, Disk& disk, Life& life,
-          Hooks hooks);
+          Loop& loop, Hooks hooks);
 
   /// Entries up to `index` are committed and durable here.
   void commit_to(raft::Index index);
@@ -67,6 +69,11 @@ class Applier : public Task {
   [[nodiscard]] const ApplyPeaks& peaks() const { return peaks_; }
 
  private:
+  /// Makes a callback of the disk an input of the loop.
+  template <class Callback>
+  [[nodiscard]] auto completion(Callback callback) {
+    return scope().guard(loop_.handler(std::move(callback)));
+  }
   void pump();
   /// Fills queue_ from memory. Returns false if it had to ask the disk instead.
   bool refill();
@@ -98,6 +105,7 @@ class Applier : public Task {
   const Replica& replica_;
   Disk& disk_;
   Life& life_;  ///< fails if the log cannot be read or understood (FAULTS 38): no entry is skipped
+  Loop& loop_;
   Hooks hooks_;
   raft::Index target_;
   std::deque<DecodedEntryPtr> queue_;  ///< contiguous from applied_index + 1
@@ -132,7 +140,6 @@ class Applier : public Task {
   bool waits_for_shelf_ = false;  ///< the same for packs
   std::size_t reads_ = 0;         ///< disk reads under way; while there are any, pump() does nothing
   bool paused_ = false;
-  bool pumping_ = false;
   bool is_cut_short_ = false;
   bool failed_ = false;
   ApplyPeaks peaks_;

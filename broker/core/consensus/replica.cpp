@@ -47,16 +47,16 @@ void show_output(Observer& observer, const raft::Output& output) {
 }  // namespace
 
 Replica::Replica(Limits limits, Disk& disk, PeerNetwork& network, Clock& clock, LogTime& log_time, Life& life,
-                 Hooks hooks)
+                 Loop& loop, Hooks hooks)
     : disk_(disk),
       network_(network),
       clock_(clock),
       log_time_(log_time),
       life_(life),
+      loop_(loop),
       hooks_(std::move(hooks)),
-      repeat_after_us_(std::uint64_t{limits.heartbeat_ms} * 1000 / 2),
-      disk_stall_timeout_us_(std::uint64_t{limits.disk_stall_timeout_ms} * 1000),
-      snapshot_piece_bytes_(limits.snapshot_piece_bytes) {}
+      limits_(limits),
+      disk_stall_timeout_us_(std::uint64_t{limits.disk_stall_timeout_ms} * 1000) {}
 
 Replica::~Replica() = default;
 
@@ -192,7 +192,7 @@ void Replica::write(raft::Output& output) {
                .install = std::move(output.install),
                .truncate_from = output.truncate_from,
                .entries = std::move(output.append)},
-              scope().guard([this](const std::expected<void, storage::Error>& result) { written(result); }));
+              completion([this](const std::expected<void, storage::Error>& result) { written(result); }));
 }
 
 void Replica::written(const std::expected<void, storage::Error>& result) {
@@ -219,7 +219,7 @@ void Replica::written(const std::expected<void, storage::Error>& result) {
     slow_leader_.written(done.term, done.index, disk_done_us_);
   }
   if (done.installs) { hooks_.installed(); }
-  hooks_.woken();
+  loop_.request_settle();
 }
 
 /// Raft appends nothing while a transfer is in progress.
@@ -254,7 +254,7 @@ void Replica::hold_or_send(std::vector<raft::Message> messages) {
   }
   for (const raft::Message& message : messages) {
     const bool is_reply = std::holds_alternative<raft::AppendEntriesReply>(message.body);
-    if (is_reply && (write_under_way_us() >= repeat_after_us_ || waits_for_pieces())) {
+    if (is_reply && (write_under_way_us() >= repeat_after_us() || waits_for_pieces())) {
       repeat_acknowledgement(message.to);
     }
   }
@@ -267,7 +267,7 @@ void Replica::repeat_acknowledgement(raft::NodeId to) {
   if (stalled_ || leads() || to != raft_->leader()) { return; }
   const raft::Term term = raft_->current_term();
   if (acknowledgement_ && acknowledgement_->message.to == to && acknowledgement_->message.term == term) {
-    if (clock_.steady_us() - acknowledgement_->sent_us >= repeat_after_us_) { send({acknowledgement_->message}); }
+    if (clock_.steady_us() - acknowledgement_->sent_us >= repeat_after_us()) { send({acknowledgement_->message}); }
   } else if (!waits_for_hard_state() && raft_->is_term_written()) {
     // Nothing is acknowledged in this term yet, but all logs agree at index 0.
     raft::AppendEntriesReply reply;
@@ -307,7 +307,7 @@ void Replica::send(std::vector<raft::Message> messages) {
 
 void Replica::catch_up(const raft::CatchUpRequest& request) {
   disk_.read(request.first, raft_->durable_index(), request.bytes_max,
-             scope().guard([this, request](std::expected<std::vector<raft::Entry>, storage::Error> entries) {
+             completion([this, request](std::expected<std::vector<raft::Entry>, storage::Error> entries) {
                if (stopped_) { return; }
                if ((!entries && entries.error().code == storage::Errc::gone) || (entries && any_hollow(*entries))) {
                  entries.emplace();  // dropped or rewritten in the meantime: the follower gets a snapshot
@@ -317,7 +317,7 @@ void Replica::catch_up(const raft::CatchUpRequest& request) {
                  return;
                }
                raft_->catch_up({.to = request.to, .first = request.first, .entries = std::move(*entries)});
-               hooks_.woken();
+               loop_.request_settle();
              }));
 }
 
@@ -325,8 +325,8 @@ void Replica::catch_up(const raft::CatchUpRequest& request) {
 
 void Replica::read_snapshot(const raft::SnapshotRequest& request) {
   disk_.read_snapshot(
-      request.number, request.offset, std::min(request.bytes_max, snapshot_piece_bytes_),
-      scope().guard([this, to = request.to](std::expected<storage::SnapshotData, storage::Error> read) {
+      request.number, request.offset, std::min(request.bytes_max, limits_.snapshot_piece_bytes),
+      completion([this, to = request.to](std::expected<storage::SnapshotData, storage::Error> read) {
         if (stopped_) { return; }
         if (!read && read.error().code == storage::Errc::gone) { read.emplace(); }
         if (!read) {
@@ -335,7 +335,7 @@ void Replica::read_snapshot(const raft::SnapshotRequest& request) {
         }
         raft_->snapshot_read(
             {.to = to, .snapshot = std::move(read->snapshot), .offset = read->offset, .data = std::move(read->data)});
-        hooks_.woken();
+        loop_.request_settle();
       }));
 }
 
@@ -343,14 +343,15 @@ void Replica::receive(raft::SnapshotPiece piece) {
   raft::Snapshot snapshot = piece.snapshot;
   const std::size_t bytes = piece.data.size();
   piece_bytes_ += bytes;
-  disk_.receive(std::move(piece), scope().guard([this, bytes, snapshot = std::move(snapshot)](
-                                                    const std::expected<storage::PieceAnswer, storage::Error>& answer) {
+  auto stored = [this, bytes,
+                 snapshot = std::move(snapshot)](const std::expected<storage::PieceAnswer, storage::Error>& answer) {
     if (stopped_) { return; }
     piece_bytes_ -= bytes;
     disk_done_us_ = clock_.steady_us();
     release_held();
     received(snapshot, answer);
-  }));
+  };
+  disk_.receive(std::move(piece), completion(std::move(stored)));
 }
 
 void Replica::received(const raft::Snapshot& snapshot,
@@ -364,14 +365,14 @@ void Replica::received(const raft::Snapshot& snapshot,
                    " is requested again: " + (answer ? std::string("it failed verification") : answer.error().text));
     }
     raft_->snapshot_refused(snapshot);
-    hooks_.woken();
+    loop_.request_settle();
     return;
   }
-  hooks_.before_install(scope().guard([this, snapshot] {
+  hooks_.before_install(completion([this, snapshot] {
     // Pieces that came during the wait replace the verified copy. The last of them leads here again.
     if (stopped_ || piece_bytes_ > 0) { return; }
     raft_->snapshot_received(snapshot);
-    hooks_.woken();
+    loop_.request_settle();
   }));
 }
 

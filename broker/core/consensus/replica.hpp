@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/core/consensus/commit_hold.hpp"
@@ -18,6 +19,7 @@
 #include "broker/core/ports/node_config.hpp"
 #include "broker/core/ports/ports.hpp"
 #include "broker/core/state/entries/log_time.hpp"
+#include "broker/core/tasks/loop.hpp"
 #include "broker/core/tasks/task.hpp"
 #include "raft/raft.hpp"
 #include "wire/pack_entry.hpp"
@@ -27,8 +29,6 @@ namespace weir::broker {
 class Replica : public Task {
  public:
   struct Hooks {
-    /// The disk has finished something, so the node may have new work.
-    std::function<void()> woken;
     /// Whether this message may leave. A request may only go to the incarnation that CONFIG names.
     std::function<bool(const raft::Message&)> may_send;
     /// Adds the node's own fields to a message that is about to leave.
@@ -49,7 +49,8 @@ class Replica : public Task {
     std::size_t snapshot_piece_bytes = 0;
   };
 
-  Replica(Limits limits, Disk& disk, PeerNetwork& network, Clock& clock, LogTime& log_time, Life& life, Hooks hooks);
+  Replica(Limits limits, Disk& disk, PeerNetwork& network, Clock& clock, LogTime& log_time, Life& life, Loop& loop,
+          Hooks hooks);
   ~Replica() override;
 
   /// The node has a log and knows its members. Call once. Until then, only leads(), has_begun() and is_in_own_term()
@@ -143,6 +144,11 @@ class Replica : public Task {
     std::uint64_t sent_us = 0;
   };
 
+  /// Makes a callback of the disk an input of the loop.
+  template <class Callback>
+  [[nodiscard]] auto completion(Callback callback) {
+    return scope().guard(loop_.handler(std::move(callback)));
+  }
   void write(raft::Output& output);
   void written(const std::expected<void, storage::Error>& result);
   [[nodiscard]] std::uint64_t hold_commit_notices();
@@ -152,6 +158,8 @@ class Replica : public Task {
   [[nodiscard]] bool waits_for_pieces() const;
   void hold_or_send(std::vector<raft::Message> messages);
   void release_held();
+  /// Half a heartbeat, so that each heartbeat gets a reply.
+  [[nodiscard]] std::uint64_t repeat_after_us() const { return std::uint64_t{limits_.heartbeat_ms} * 1000 / 2; }
   void repeat_acknowledgement(raft::NodeId to);
   void send(std::vector<raft::Message> messages);
   void catch_up(const raft::CatchUpRequest& request);
@@ -170,10 +178,10 @@ class Replica : public Task {
   Clock& clock_;
   LogTime& log_time_;
   Life& life_;  ///< fails if a write or a flush fails; inputs have no effect after that
+  Loop& loop_;
   Hooks hooks_;
-  std::uint64_t repeat_after_us_;  ///< half a heartbeat, so that each heartbeat gets a reply
+  Limits limits_;
   std::uint64_t disk_stall_timeout_us_;
-  std::size_t snapshot_piece_bytes_;
   /// Turns that wrote, oldest first; the disk finishes them in this order.
   std::deque<Writing> writing_;
   std::deque<Held> held_;           ///< ascending turns

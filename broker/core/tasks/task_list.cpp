@@ -27,7 +27,9 @@ void TaskList::insert(Row row) {
 void TaskList::tick(std::uint64_t number) {
   for (const Row& row : rows_) {
     const bool is_due = row.period.ticks != 0 && number % row.period.ticks == 0;
-    if ((is_due || (row.task != nullptr && row.task->is_behind())) && has(row.depends_on)) { row.tick(); }
+    if ((is_due || (row.task != nullptr && row.task->is_behind())) && has(row.depends_on)) {
+      loop_.handle([&row] { row.tick(); });
+    }
   }
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/core/tasks/loop.hpp"
 #include "broker/core/tasks/task.hpp"
 
 namespace weir::broker {
@@ -51,8 +52,9 @@ enum class Section : std::uint8_t {
 class TaskList {
  public:
   enum class Stage : std::uint8_t { without_log = 1, installing = 2, ready = 3, failed = 4 };
-  /// `stage` is asked before each row, as the row before may have changed it.
-  explicit TaskList(std::function<Stage()> stage) : stage_(std::move(stage)) {}
+  /// The tick of each row is an input of `loop`. `stage` is asked before each row, as the row before may have changed
+  /// it.
+  TaskList(Loop& loop, std::function<Stage()> stage) : loop_(loop), stage_(std::move(stage)) {}
 
   /// Adds rows at the end of one section.
   class Rows {
@@ -97,6 +99,7 @@ class TaskList {
   /// Resets the tasks that depend on this, or more.
   void reset(DependsOn ended);
 
+  Loop& loop_;
   std::function<Stage()> stage_;
   std::vector<std::unique_ptr<Task>> owned_;
   std::vector<Row> rows_;

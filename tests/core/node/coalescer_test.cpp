@@ -41,8 +41,7 @@ class Coalescing : public testing::Test {
     return recovered;
   }
   static Replica::Hooks hooks() {
-    return {.woken = [] {},
-            .may_send = [](const raft::Message&) { return true; },
+    return {.may_send = [](const raft::Message&) { return true; },
             .stamp = [](raft::Message&) {},
             .before_install = {},
             .installing = {},
@@ -82,8 +81,9 @@ class Coalescing : public testing::Test {
   FakeClock clock;
   LogTime log_time;
   FakeLife life;
-  Replica replica{
-      {.disk_stall_timeout_ms = 1'000, .snapshot_piece_bytes = 1}, disk, network, clock, log_time, life.life, hooks()};
+  Loop loop{[this] { static_cast<void>(loop.take_request()); }, [] {}};
+  Replica::Limits limits{.disk_stall_timeout_ms = 1'000, .snapshot_piece_bytes = 1};
+  Replica replica{limits, disk, network, clock, log_time, life.life, loop, hooks()};
   std::vector<WriteJob> given_back;
   std::vector<std::string> outcomes;
   int tries = 0;  ///< to encode and propose: knows_log_time is the last condition for that

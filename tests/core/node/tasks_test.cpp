@@ -67,7 +67,11 @@ class Tasks : public testing::Test {
   NotingTask state_{"state", calls_};
   NotingTask log_{"log", calls_};
   NotingTask free_{"free", calls_};
-  TaskList list_{[this] { return stage_; }};
+  Loop loop_{[this] {
+               while (loop_.take_request()) { calls_.emplace_back("settle"); }
+             },
+             [this] { calls_.emplace_back("turn"); }};
+  TaskList list_{loop_, [this] { return stage_; }};
   TaskList::Rows rows_ = list_.in(Section::storage);
 };
 
@@ -79,6 +83,39 @@ TEST_F(Tasks, RowsAreTickedInTheirOrderWithTheirPeriods) {
   EXPECT_EQ(tick(2), Calls{"function"});
   EXPECT_EQ(tick(3), Calls{"log"});
   EXPECT_EQ(tick(6), (Calls{"log", "function"}));
+}
+
+TEST_F(Tasks, SettleRunsOnceBetweenTheRowThatRequestedItAndTheNext) {
+  const auto request_twice = [this] {
+    loop_.request_settle();
+    loop_.request_settle();
+    calls_.emplace_back("requested");
+  };
+  rows_.add(request_twice, {1}, DependsOn::log);
+  rows_.add(log_, {1}, DependsOn::log);
+  EXPECT_EQ(tick(), (Calls{"requested", "settle", "log"}));
+}
+
+TEST_F(Tasks, CallFromACallbackIsPartOfTheInputThatIsBeingHandled) {
+  auto client = loop_.handler([this](const char* name) {
+    calls_.emplace_back(name);
+    loop_.request_settle();
+  });
+  loop_.handle([&] {
+    client("nested");
+    calls_.emplace_back("returned");
+  });
+  client("alone");
+  EXPECT_EQ(take(), (Calls{"nested", "returned", "settle", "alone", "settle"}));
+}
+
+TEST_F(Tasks, RequestsShareATurnUntilItBegins) {
+  loop_.request_turn();
+  loop_.request_turn();
+  EXPECT_EQ(take(), Calls{"turn"});
+  loop_.begin_turn();
+  loop_.request_turn();
+  EXPECT_EQ(take(), Calls{"turn"});
 }
 
 TEST_F(Tasks, SectionsRunInTheirOrderWhicheverGotItsRowsFirst) {

@@ -29,12 +29,17 @@ bool Admin::creates_topics() const {
 }
 
 void Admin::change_members(const MemberChange& change, std::uint32_t timeout_ms, ChangeDone done) {
-  if (node_.changes.change(change, timeout_ms, std::move(done))) { node_.loop.settle(); }
+  node_.loop.handle([&] {
+    if (node_.changes.change(change, timeout_ms, std::move(done))) { node_.loop.request_settle(); }
+  });
 }
 
 std::expected<void, ChangeRefusal> Admin::transfer_leadership(const std::string& to) {
-  auto asked = node_.changes.transfer_leadership(to);
-  if (asked) { node_.loop.settle(); }
+  std::expected<void, ChangeRefusal> asked;
+  node_.loop.handle([&] {
+    asked = node_.changes.transfer_leadership(to);
+    if (asked) { node_.loop.request_settle(); }
+  });
   return asked;
 }
 
@@ -45,7 +50,9 @@ void Admin::verify(std::uint32_t timeout_ms, VerifyDone done) {
 std::expected<void, ChangeRefusal> Admin::set_duty(Duty duty) {
   const bool was_drained = node_.changes.is_drained();
   auto set = node_.changes.set_duty(duty);
-  if (!was_drained && node_.changes.hand_over()) { node_.loop.settle(); }
+  node_.loop.handle([&] {
+    if (!was_drained && node_.changes.hand_over()) { node_.loop.request_settle(); }
+  });
   return set;
 }
 

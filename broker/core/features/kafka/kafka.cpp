@@ -54,7 +54,7 @@ void Kafka::produce(SharedPipeline pipeline, wire::PublishView batch, std::uint3
     done(std::move(outcome));
   };
   if (node_.writes.write(std::move(pipeline), std::move(batch), timeout_ms, std::move(respond))) {
-    node_.loop.settle_soon();
+    node_.loop.request_turn();
   }
 }
 
