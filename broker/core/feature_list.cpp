@@ -7,6 +7,7 @@
 #include "broker/core/features/groups/consumer_groups.hpp"
 #include "broker/core/features/held_keys/held_keys.hpp"
 #include "broker/core/features/kafka/kafka.hpp"
+#include "broker/core/features/removal/removal.hpp"
 #include "broker/core/features/standby/id_survey.hpp"
 #include "broker/core/features/standby/standby_feed.hpp"
 
@@ -18,6 +19,7 @@ FeatureList standard_features() {
       plug<Kafka>,           // partitions, groups and transactions for Kafka's clients
       plug<HeldKeys>,        // times to live, and keys that live as long as their connection
       plug<Delays>,          // delivers delayed events
+      plug<Removal>,         // finds the events that a request removes
       plug<StandbyFeed>,     // what a standby needs besides events
       plug<IdSurvey>,        // which ids of a mirror's batch are known
       plug<Archive>,         // the bucket: restore points, copies of packs, eviction

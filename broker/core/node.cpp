@@ -204,13 +204,6 @@ bool Node::has_partitions(const std::string& topic) const {
   return broker::has_partitions(parts_->state.topics(), topic);
 }
 
-void Node::plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done) {
-  loop_.handle([&] {
-    parts_->chores.removals.plan(std::move(query), timeout_ms, std::move(done));
-    loop_.request_settle();
-  });
-}
-
 Backpressure Node::backpressure() const {
   return parts_->writes.cluster_backlog().backpressure();
 }

@@ -21,7 +21,6 @@
 #include "broker/core/ports/reading.hpp"
 #include "broker/core/ports/status.hpp"
 #include "broker/core/ports/write_job.hpp"
-#include "broker/core/reading/removal.hpp"
 #include "broker/core/tasks/loop.hpp"
 #include "raft/raft.hpp"
 #include "storage/log_store.hpp"
@@ -101,8 +100,6 @@ class Node {
   void mark_partitioned(const wire::PublishView& events, wire::Outcome& outcome, std::uint32_t request = 0) const;
   /// Whether the topic has several partitions, as far as this node has applied.
   [[nodiscard]] bool has_partitions(const std::string& topic) const;
-  /// Finds the events that the query names, among all that were committed before. write() then removes them.
-  void plan_removal(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done);
   /// How fast the shell should hand over its clients' events. write() itself refuses them only at the bound.
   [[nodiscard]] Backpressure backpressure() const;
 

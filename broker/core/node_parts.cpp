@@ -120,8 +120,7 @@ Node::Parts::Chores::Chores(Parts& parts, PeerNetwork& network, const Clock& clo
                  .refuses_writes = [&parts] { return !parts.why_writes_refused().empty(); }}),
       settings(parts.self, parts.members, parts.roster, parts.life),
       retention(parts.self, settings, parts.state, parts.replica, parts.fetching.log, parts.fetching.packs,
-                parts.packing.proposals(), parts.packing.sweeps(), parts.log_time, clock),
-      removals(parts.state, parts.members, parts.reads, parts.turns, clock) {}
+                parts.packing.proposals(), parts.packing.sweeps(), parts.log_time, clock) {}
 
 Kernel Node::Parts::for_features(Node& node, Disk& disk, PeerNetwork& network, const Clock& clock) {
   const auto write = [&node](WriteRequest request, std::uint32_t timeout_ms, OutcomeDone done) {

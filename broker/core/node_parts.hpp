@@ -28,7 +28,6 @@
 #include "broker/core/reading/log_reader.hpp"
 #include "broker/core/reading/read_pace.hpp"
 #include "broker/core/reading/reads.hpp"
-#include "broker/core/reading/removal_search.hpp"
 #include "broker/core/state/entries/log_time.hpp"
 #include "broker/core/tasks/task_list.hpp"
 #include "broker/core/tasks/turns.hpp"
@@ -63,7 +62,6 @@ struct Node::Parts {
     Readiness readiness;
     MemberSettings settings;
     RetentionProposals retention;
-    RemovalSearch removals;
   };
 
   // --- used by all others

@@ -12,6 +12,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/removal/removal.hpp"
 #include "tests/sim/pack_events.hpp"
 #include "tests/sim/script.hpp"
 #include "tests/sim/workload/key_clients.hpp"
@@ -65,7 +66,7 @@ class Withdrawal : public testing::Test {
   broker::PlannedRemoval plan(const char* topic, std::uint64_t offset) {
     const broker::RemovalQuery query{.topic = topic, .events = broker::RemovalQuery::ByOffset{Offset{offset}}};
     return response_to<broker::PlannedRemoval>(
-        [query](broker::Node& node, const auto& done) { node.plan_removal(query, 2'000, done); });
+        [query](broker::Node& node, const auto& done) { node.feature<broker::Removal>().plan(query, 2'000, done); });
   }
   std::uint32_t removed_by(const broker::PlannedRemoval& planned) {
     return std::get<wire::TopicChanged>(write(planned.value().change)).removed_count;

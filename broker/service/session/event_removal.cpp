@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/removal/removal.hpp"
 #include "broker/runtime/hop.hpp"
 #include "broker/service/access/authorize.hpp"
 #include "broker/service/session/barrier.hpp"
@@ -57,7 +58,7 @@ boost::asio::awaitable<std::expected<RemovalStep, Failure>> remove_planned(std::
                                                                            EventsRemoved& removed) {
   asked.query.rest = removed.next;
   asked.query.events_max -= std::min<std::size_t>(removed.count + removed.copy_count, asked.query.events_max - 1);
-  PlannedRemoval plan = co_await session->thread()->gateway().call(&Node::plan_removal, asked.query, asked.timeout_ms);
+  PlannedRemoval plan = co_await session->thread()->gateway().call(&Removal::plan, asked.query, asked.timeout_ms);
   if (!plan) { co_return std::unexpected(removal_failure(plan.error())); }
   if (!plan->current.empty() && !asked.keeps_current) {
     co_return std::unexpected(current_key_failure(plan->current.front()));

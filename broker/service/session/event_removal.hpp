@@ -9,7 +9,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/core/reading/removal.hpp"
+#include "broker/core/features/removal/removal_plan.hpp"
 #include "broker/service/session/client_session.hpp"
 
 namespace weir::broker {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/removal/removal.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -31,8 +32,8 @@ class Erasing : public testing::Test {
   void keep(std::uint64_t count) { limit(&wire::TopicSettings::count, count); }
   void remove(std::uint64_t offset) {
     std::optional<PlannedRemoval> plan;
-    one.node->plan_removal({.topic = "t", .events = RemovalQuery::ByOffset{.offset = Offset{offset}}}, 1'000,
-                           [&plan](PlannedRemoval found) { plan = std::move(found); });
+    one.node->feature<Removal>().plan({.topic = "t", .events = RemovalQuery::ByOffset{.offset = Offset{offset}}}, 1'000,
+                                      [&plan](PlannedRemoval found) { plan = std::move(found); });
     one.pass_ms(10);
     ASSERT_EQ(std::get<wire::TopicChanged>(one.write(plan.value().value().change)).removed_count, 1U);
   }

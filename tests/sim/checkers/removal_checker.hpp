@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "broker/core/reading/removal.hpp"
+#include "broker/core/features/removal/removal_plan.hpp"
 #include "tests/sim/checkers/model.hpp"
 
 namespace weir::sim {

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/core/features/removal/removal.hpp"
 #include "broker/core/names/internal_topics.hpp"
 #include "broker/core/state/query/removed_search.hpp"
 #include "broker/core/state/tables/schedule/envelope.hpp"
@@ -170,10 +171,11 @@ void Remover::at_some_node(std::uint32_t delay_ms, std::function<void(SimNode&)>
 void Remover::plan(const JobPtr& job) {
   at_some_node(0, [this, job](SimNode& node) {
     job->asked_at = world_.checkers->model.applied_index();
-    node.node().plan_removal(job->query, kRemovalTimeoutMs, [this, job](broker::PlannedRemoval plan) {
-      // In a later step, when the model has what this one has committed.
-      world_.timeline.after(0, [this, job, plan = std::move(plan)] { planned(job, plan); });
-    });
+    node.node().feature<broker::Removal>().plan(
+        job->query, kRemovalTimeoutMs, [this, job](broker::PlannedRemoval plan) {
+          // In a later step, when the model has what this one has committed.
+          world_.timeline.after(0, [this, job, plan = std::move(plan)] { planned(job, plan); });
+        });
   });
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/core/features/removal/removal.hpp"
 #include "tests/support/core/packed_node.hpp"
 
 namespace weir::broker::test {
@@ -50,7 +51,7 @@ struct RemovingNode {
 
   PlannedRemoval plan(const RemovalQuery& query) {
     std::optional<PlannedRemoval> planned;
-    on.node->plan_removal(query, 1'000, [&planned](PlannedRemoval found) { planned = std::move(found); });
+    on.node->feature<Removal>().plan(query, 1'000, [&planned](PlannedRemoval found) { planned = std::move(found); });
     on.settle();
     return planned.value();
   }

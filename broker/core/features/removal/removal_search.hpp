@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <memory>
 
+#include "broker/core/features/removal/removal_keys.hpp"
+#include "broker/core/features/removal/removal_plan.hpp"
 #include "broker/core/reading/reads.hpp"
-#include "broker/core/reading/removal.hpp"
-#include "broker/core/reading/removal_keys.hpp"
 
 namespace weir::broker {
 
@@ -21,7 +21,7 @@ class RemovalSearch {
         clock_(clock),
         keys_(state, reads, turns, clock) {}
 
-  /// Node::plan_removal. Begins with a barrier.
+  /// Removal::plan. Begins with a barrier.
   void plan(RemovalQuery query, std::uint32_t timeout_ms, RemovalDone done);
 
  private:

@@ -1,4 +1,4 @@
-#include "broker/core/reading/removal_keys.hpp"
+#include "broker/core/features/removal/removal_keys.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,12 +1,12 @@
-#include "broker/core/reading/removal_search.hpp"
+#include "broker/core/features/removal/removal_search.hpp"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "broker/core/features/removal/removal_reach.hpp"
 #include "broker/core/names/internal_topics.hpp"
-#include "broker/core/reading/removal_reach.hpp"
 #include "broker/core/state/query/removed_search.hpp"
 #include "values/partition_name.hpp"
 

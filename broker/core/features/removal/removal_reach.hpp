@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/core/reading/removal.hpp"
+#include "broker/core/features/removal/removal_plan.hpp"
 #include "broker/core/state/query/state_view.hpp"
 
 namespace weir::broker {

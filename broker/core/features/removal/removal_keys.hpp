@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/core/features/removal/removal_plan.hpp"
 #include "broker/core/reading/reads.hpp"
-#include "broker/core/reading/removal.hpp"
 
 namespace weir::broker {
 

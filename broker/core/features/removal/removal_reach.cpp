@@ -1,4 +1,4 @@
-#include "broker/core/reading/removal_reach.hpp"
+#include "broker/core/features/removal/removal_reach.hpp"
 
 #include <algorithm>
 #include <charconv>
