@@ -4,12 +4,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "broker/core/reading/entry_loader.hpp"
 #include "broker/core/reading/event_cursor.hpp"
 #include "broker/core/reading/read_page.hpp"
 #include "broker/core/state/query/topic_search.hpp"
+#include "wire/publish_columns.hpp"
 
 namespace weir::broker {
 
@@ -40,6 +43,15 @@ class LogCursor final : public EventCursor {
   void take(const DecodedEntryPtr& entry, std::size_t& looks);
   template <Direction kDirection>
   void take_events(const EntryRow& stored, const std::shared_ptr<const wire::PublishView>& events, std::size_t& looks);
+  /// Instead of take(), if the selector names one partition. It goes on with the next entries of that, while they are
+  /// cached: the index lists them, and knows where its last event lies in each.
+  template <Direction kDirection>
+  void follow_topic(TopicId topic, DecodedEntryPtr entry, std::size_t& looks);
+  template <Direction kDirection>
+  void take_part(const EntryRow& stored, const DecodedEntryPtr& entry, const TopicPart& in_row, std::size_t& looks);
+  /// Adds the event, unless it is gone. `counted` is the frame of the one that was added before.
+  void add(const Part& part, ReadEvent event, wire::BodyFrame& counted);
+  [[nodiscard]] Part wanted(const TopicPart& stored) const;
   [[nodiscard]] Part look_up(std::string_view topic) const;
 
   const LocalState& state_;

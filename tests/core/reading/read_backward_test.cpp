@@ -169,6 +169,14 @@ class BothDirections : public testing::TestWithParam<std::uint64_t> {
     ASSERT_EQ(found, pager.events(wanted, {}, {}, Direction::forward)) << wanted.text() << "at " << place.value;
   }
 
+  /// A topic is read by another way than a pattern.
+  void compare_topic(Pager& pager) {
+    const std::string name = topic();
+    Events expected = pager.events(selector_of({"**"}), {}, {}, Direction::forward);
+    std::erase_if(expected, [&name](const Seen& seen) { return seen.topic != name; });
+    ASSERT_EQ(pager.events(selector_of({name}), {}, limits(), Direction::forward), expected) << name;
+  }
+
   /// Events are packed, evicted and removed between the turns of a read.
   void compare_while_it_changes(Pager& pager) {
     const Selector wanted = selector();
@@ -228,6 +236,7 @@ TEST_P(BothDirections, PagesBackwardAreThePagesForwardReversed) {
     rounds_with_all_tiers += evicted > 0 && evicted < one.shelf().packs.size() && has_log ? 1 : 0;
     compare(tight);
     compare(roomy);
+    compare_topic(roomy);
     compare_key(roomy);
     compare_while_it_changes(below(2) == 0 ? tight : roomy);
   }
@@ -298,6 +307,24 @@ TEST_P(LastPage, CostsTheSameInALongHistoryAsInAShortOne) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Tiers, LastPage, testing::Values(Tier::log, Tier::packs, Tier::bucket));
+
+TEST(ReadingATopic, TakesOneLookForEachEntryHoweverManyTopicsThatHas) {
+  PackedNode one(never_packs);
+  for (int entry = 0; entry < 50; ++entry) {
+    Request request;
+    for (int room = 0; room < 200; ++room) { request.events.push_back({.topic = "rooms/" + std::to_string(room)}); }
+    one.publish(request);
+  }
+  const Selector room = selector_of({"rooms/7"});
+  Pager pager(one, 100, kLargeCache);
+  ASSERT_THAT(pager.events(room, {}, {}, Direction::forward), SizeIs(50)) << "which fills the cache";
+  for (const auto& [from, direction] :
+       {std::pair(Position{}, Direction::forward), std::pair(kEnd, Direction::backward)}) {
+    const std::uint64_t before = pager.turns.steps();
+    EXPECT_THAT(pager.events(room, from, {}, direction), SizeIs(50));
+    EXPECT_LE(pager.turns.steps() - before, 2U);
+  }
+}
 
 TEST(ReadingBackward, PassesThePacksBetweenTheEventsOfARarePattern) {
   const auto one = history_of(140, Tier::packs);
