@@ -171,7 +171,7 @@ def line_of(brief):
 
 
 def scripted(response):
-    """The behaviour of a FaultyServer: "lose", a list of lines for a stream that stays open, or a body."""
+    """The behaviour of a FaultyServer: "lose", a list of lines for a stream that only "goaway" ends, or a body."""
 
     def behave(call):
         if response == "lose":
@@ -179,7 +179,10 @@ def scripted(response):
         elif isinstance(response, list):
             call.begin_stream(**({"weir_node": "n1"} if response == ["goaway"] else {}))
             call.send_piece("".join(json.dumps(line_of(brief)) + "\n" for brief in response).encode())
-            call.hang(BOUND_S * TIME_FACTOR)
+            if response[-1:] == ["goaway"]:
+                call.send_piece(b"")
+            else:
+                call.hang(BOUND_S * TIME_FACTOR)
         else:
             call.answer(response.get("status", 200), response)
 
