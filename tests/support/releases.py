@@ -20,6 +20,12 @@ def released(name=None):
     return all_released(name)[-1]
 
 
+def released_before_level_9():
+    """The last of them that still serves at a low `--hold-level`."""
+    older = [weir for weir in all_released() if highest_level(weir) < 9]
+    return older[-1] if older else skips.skip("no release below level 9 is given")
+
+
 needs_release = skips.guarded(released)
 
 

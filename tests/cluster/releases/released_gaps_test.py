@@ -9,7 +9,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import Cluster, binary, wait_until
-from releases import highest_level, released
+from releases import highest_level, released_before_level_9
 
 
 class Upgrade(unittest.TestCase):
@@ -33,7 +33,7 @@ class Upgrade(unittest.TestCase):
                 return found
 
     def test_those_of_the_release(self):
-        self.check_upgrade(released(), "--hold-level", "5")
+        self.check_upgrade(released_before_level_9(), "--hold-level", "5")
 
     def check_upgrade(self, weir, *flags):
         cluster = Cluster(1, weir=weir)

@@ -15,7 +15,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from cluster import LOOPBACK, TIME_FACTOR, Cluster, binary, wait_until
 from packing import LEFT_OVER, PACK_SOON, obstruct_packing, wait_until_packed
-from releases import released
+from releases import released_before_level_9
 
 KIB = 1 << 10
 SEGMENT_BYTES = 256 * KIB
@@ -289,7 +289,7 @@ class Operators(PackedBroker):
         wait_until(lambda: self.client.publish("a", "x").status == 201, 20, "events are taken", every_s=0.05)
 
     def test_a_long_log_from_below_the_level_of_packs_does_not_stop_publishers(self):
-        self.start("--pack-log-bytes", str(SEGMENT_BYTES), "--hold-level", "4", weir=released())
+        self.start("--pack-log-bytes", str(SEGMENT_BYTES), "--hold-level", "4", weir=released_before_level_9())
         self.assertEqual(self.fill_log(8 * SEGMENT_BYTES).status, 201)
         self.assertEqual(self.broker.metric("weir_log_unpacked_bytes_max"), 0)
         del self.broker.extra[-2:]
