@@ -221,7 +221,7 @@ TEST(ReadQuery, Fault68FromHasOneMeaningPerForm) {
   }
 }
 
-unsigned read_status(std::string_view query, std::string accept = {}, std::string name = "a") {
+unsigned read_status(std::string_view query, std::string accept = {}, const std::string& name = "a") {
   Request request = request_to(Method::get, "/v1/events/a", query);
   if (!accept.empty()) { request.fields.push_back({"accept", std::move(accept)}); }
   const auto plan = parse_read(request, name, {}, kNow);
@@ -250,7 +250,7 @@ TEST(ReadQuery, RefusesWhatMakesNoSense) {
 }
 
 TEST(ReadQuery, ModesAndDefaultsAreThoseOfTheContract) {
-  const auto plan = [](std::string_view query, std::string accept, std::string name) {
+  const auto plan = [](std::string_view query, std::string accept, const std::string& name) {
     Request request = request_to(Method::get, "/v1/events/a", query);
     request.fields.push_back({"accept", std::move(accept)});
     return parse_read(request, name, {}, kNow).value();
